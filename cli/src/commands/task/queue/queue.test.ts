@@ -47,7 +47,10 @@ test('a server gets its data anew only while most of the others have them', asyn
 
 test('servers that do not answer are shown as the fleet has them, with what is missing', async () => {
   const server = (instance: number, id: string, nodeName: string, isLost = false) => ({
-    ...{ id, job: 'task-queue', instance, nodeName },
+    id,
+    job: 'task-queue',
+    instance,
+    nodeName,
     state: isLost ? AllocationState.LOST : AllocationState.HEALTHY,
     desired: isLost ? DesiredState.STOP : DesiredState.RUN,
   });
