@@ -1,50 +1,28 @@
 /**
- * One call: tasks that are sent under one id, each known by its place. Puts them into batches, and tells what becomes of
- * each once, however often it hears of it.
+ * One call: tasks that are sent under one id, each known by its place. Tells what becomes of each once, however often it
+ * hears of it.
  */
 
 import { fromBinary } from '@bufbuild/protobuf';
-import type { Timestamp } from '@bufbuild/protobuf/wkt';
 import { TaskProgressSchema, type TaskResults, TaskResultsSchema } from '@cell/proto';
 import type { Subscription } from '@nats-io/transport-node';
 import { hasWorkers } from '../queue/consumer-states.ts';
-import { callFilter, laneFor, type Priority, type QueuedKey } from '../queue/lanes.ts';
+import { callFilter, type QueuedKey } from '../queue/lanes.ts';
 import { VALUE_BYTES_MAX } from '../queue/large-values.ts';
 import { type BatchKey, callToken, parseBatchKey, renderBatchKey } from '../queue/names.ts';
-import type { Queue } from '../queue/open-queue.ts';
-import { sendBatch } from '../queue/send-batch.ts';
 import { placesOf, queuedBatch, queuedBatches, storedResult, storedResults } from '../queue/stored-results.ts';
-import type { SendOptions } from '../queue/until-stored.ts';
 import { valueBytes } from '../queue/value-reference.ts';
 import { TaskError } from '../task-error.ts';
 import { batchSize, figuresOf, type TaskFigures } from './batch-size.ts';
+import { isIn, Outbox, type SendingOptions } from './outbox.ts';
 import { type Outcome, outcomesOf, type Progress } from './outcome.ts';
-import { sendLargeInput } from './send-large-input.ts';
 
-export interface TaskCallOptions {
-  readonly queue: Queue;
-  readonly id: string;
+export interface TaskCallOptions extends SendingOptions {
   readonly onOutcome: (outcome: Outcome) => void;
-  readonly onFailed: (error: Error) => void;
-  /** Each time that sending has to wait, with the reason. */
-  readonly onWait?: ((reason: string) => void) | undefined;
-  /** Default: "normal" */
-  readonly priority?: Priority | undefined;
-  /** No worker begins its tasks before, by the clocks of the servers. */
-  readonly notBefore?: Timestamp | undefined;
   /** How far tasks are that say so. */
   readonly onProgress?: ((progress: Progress) => void) | undefined;
 }
 
-/** Beyond it a batch takes longer to store than the sync that it spares. */
-const BATCH_BYTES_MAX = 128 * 1024;
-/** While so many batches wait for the disks of the servers, the next one grows instead. */
-const UNCONFIRMED_MAX = 2;
-/** With more on their way to slow disks, each would come too late and be sent again, and the next ones later still. */
-const SENDING_MAX = 50;
-/** With so many under way, one that is not full waits for more. */
-const OPEN_BATCHES_MIN = 8;
-const GATHER_MS = 5;
 /** Tasks of a call that are not yet done, or whose results nobody has read; and what inputs take. */
 const OPEN_TASKS_MAX = 50_000;
 const OPEN_BYTES_MAX = 64 * 2 ** 20;
@@ -60,7 +38,7 @@ export class TaskCall {
   readonly #options: TaskCallOptions;
   readonly #subscription: Subscription;
   #progress: Subscription | undefined;
-  readonly #sending = new AbortController();
+  readonly #outbox: Outbox;
   readonly #timer: NodeJS.Timeout;
   readonly #forget: () => void;
   readonly #open = new Map<number, number>();
@@ -71,18 +49,11 @@ export class TaskCall {
   /** Places of tasks that are in other batches than at first. */
   readonly #again = new Set<number>();
   #nextPlace = 0;
-  #batch: Uint8Array[] = [];
-  #batchFirst = 0;
-  #batchBytes = 0;
   #openBytes = 0;
   #unread = 0;
   #unreadBytes = 0;
-  readonly #unconfirmed = new Set<BatchKey>();
-  readonly #awaited = new Map<number, () => void>();
   #unmeasuredMax = UNMEASURED_MAX;
   #figures: TaskFigures | undefined;
-  #hasFlushPlanned = false;
-  #hasLarge = false;
   #heardAtMs = performance.now();
   #changed: (() => void)[] = [];
   #isOver = false;
@@ -90,6 +61,12 @@ export class TaskCall {
   constructor(options: TaskCallOptions) {
     const { queue, id } = options;
     this.#options = options;
+    this.#outbox = new Outbox(options, {
+      openBatches: () => this.#openBatches.size,
+      onSent: (key) => this.#openBatches.set(renderBatchKey(key), key),
+      onConfirmed: () => this.#tellChanged(),
+      onStoredAside: (place, bytes) => this.#shrink(place, bytes),
+    });
     this.#subscription = queue.connection.subscribe(`${queue.names.done}.${callToken(id)}.>`, {
       callback: (error, { subject, data }) => {
         if (error === null) this.#hear(parseBatchKey(subject), fromBinary(TaskResultsSchema, data));
@@ -147,7 +124,6 @@ export class TaskCall {
 
   /** Returns the task's place. What is added in one go travels together. */
   add(input: Uint8Array): number {
-    const bytesMax = this.#options.queue.payloadBytesMax;
     if (input.length > VALUE_BYTES_MAX) {
       const count = this.#nextPlace + 1;
       const message = `Input ${count} has ${input.length} bytes, and ${VALUE_BYTES_MAX} are allowed; store it elsewhere, and send where`;
@@ -157,7 +133,7 @@ export class TaskCall {
     const early = this.#early.get(place);
     const isQueued = this.#isQueued(place);
     // A batch has places that follow each other.
-    if (early !== undefined || isQueued) this.#flush();
+    if (early !== undefined || isQueued) this.#outbox.flush();
     this.#nextPlace += 1;
     if (early !== undefined) {
       this.#early.delete(place);
@@ -165,13 +141,7 @@ export class TaskCall {
       return place;
     }
     this.#opened(place, input.length);
-    if (isQueued) return place;
-    if (this.#batchBytes + input.length > Math.min(BATCH_BYTES_MAX, bytesMax)) this.#flush();
-    if (this.#batch.length === 0) this.#batchFirst = place;
-    this.#batch.push(input);
-    this.#batchBytes += input.length;
-    if (input.length > bytesMax || this.#batch.length >= batchSize(this.#figures)) this.#flush();
-    else this.#planFlush();
+    if (!isQueued) this.#outbox.add(place, input, batchSize(this.#figures));
     return place;
   }
 
@@ -179,6 +149,13 @@ export class TaskCall {
     this.#open.set(place, bytes);
     this.#openBytes += bytes;
     this.#options.queue.underWay.tasks += 1;
+  }
+
+  #shrink(place: number, bytes: number): void {
+    const before = this.#open.get(place);
+    if (before === undefined) return;
+    this.#open.set(place, bytes);
+    this.#openBytes -= before - bytes;
   }
 
   /** Somebody has read it. */
@@ -192,7 +169,7 @@ export class TaskCall {
   get isFull(): boolean {
     if (this.#open.size + this.#unread >= OPEN_TASKS_MAX || this.#openBytes >= OPEN_BYTES_MAX) return true;
     if (this.#unreadBytes + this.#open.size * (this.#figures?.outputBytes ?? 0) >= OUTPUT_BYTES_MAX) return true;
-    if (this.#unconfirmed.size >= SENDING_MAX) return true;
+    if (this.#outbox.isFull) return true;
     return this.#figures === undefined && this.#openBatches.size >= this.#unmeasuredMax;
   }
 
@@ -212,11 +189,7 @@ export class TaskCall {
 
   /** Resolves once the task at this place is on the disks of the servers. */
   confirmed(place: number): Promise<void> {
-    const isSent = this.#batch.length === 0 || place < this.#batchFirst;
-    if (isSent && ![...this.#unconfirmed].some((key) => isIn(key, place))) return Promise.resolve();
-    const { promise, resolve } = Promise.withResolvers<void>();
-    this.#awaited.set(place, resolve);
-    return promise;
+    return this.#outbox.confirmed(place);
   }
 
   /** Forgets what was not sent; what was sent goes on. */
@@ -226,7 +199,7 @@ export class TaskCall {
     this.#options.queue.underWay.tasks -= this.#open.size;
     clearInterval(this.#timer);
     this.#forget();
-    this.#sending.abort(new Error('The call ended'));
+    this.#outbox.end();
     if (this.#options.queue.connection.isClosed()) return;
     this.#subscription.unsubscribe();
     this.#progress?.unsubscribe();
@@ -247,7 +220,7 @@ export class TaskCall {
   async cancel(): Promise<void> {
     const { queue, id } = this.#options;
     await queue.manager.streams.purge(queue.names.taskStream, { filter: callFilter(queue.names, id) });
-    if (this.#hasLarge) await queue.large.dropInputs(id);
+    if (this.#outbox.hasLarge) await queue.large.dropInputs(id);
   }
 
   #isQueued(place: number): boolean {
@@ -258,71 +231,6 @@ export class TaskCall {
       [first] = this.#queued;
     }
     return first !== undefined && isIn(first, place);
-  }
-
-  /** At once while little is under way; then a little later, since fuller batches spare everybody work. */
-  #planFlush(): void {
-    if (this.#hasFlushPlanned || this.#unconfirmed.size >= UNCONFIRMED_MAX) return;
-    this.#hasFlushPlanned = true;
-    const flush = () => {
-      this.#hasFlushPlanned = false;
-      if (this.#unconfirmed.size < UNCONFIRMED_MAX) this.#flush();
-    };
-    if (this.#openBatches.size < OPEN_BATCHES_MIN) setImmediate(flush);
-    else setTimeout(flush, GATHER_MS);
-  }
-
-  #flush(): void {
-    const { queue, id, priority = 'normal', notBefore, onFailed, onWait } = this.#options;
-    const inputs = this.#batch;
-    const bytes = this.#batchBytes;
-    if (inputs.length === 0 || this.#sending.signal.aborted) return;
-    this.#batch = [];
-    this.#batchBytes = 0;
-    const firstPlace = this.#batchFirst;
-    const when = notBefore === undefined ? ('now' as const) : ('later' as const);
-    const lane = laneFor(priority, queue.underWay.tasks - inputs.length);
-    const key = { call: id, firstPlace, count: inputs.length, generation: 0, when, lane };
-    this.#openBatches.set(renderBatchKey(key), key);
-    this.#unconfirmed.add(key);
-    const batch = { firstPlace, places: [], inputs, failures: 0, notBefore, largeOutputs: true };
-    const options = { signal: this.#sending.signal, onWait };
-    const sent =
-      bytes > queue.payloadBytesMax
-        ? this.#sendLarge(key, inputs[0] as Uint8Array, notBefore, options)
-        : queue.callerRoom.send(bytes, options, () => sendBatch(queue, key, batch, options));
-    sent
-      .then(() => {
-        this.#unconfirmed.delete(key);
-        this.#tellConfirmed(key);
-        if (this.#batch.length > 0) this.#planFlush();
-        this.#tellChanged();
-      })
-      .catch((error: unknown) => {
-        if (!this.#sending.signal.aborted) onFailed(error as Error);
-      });
-  }
-
-  async #sendLarge(
-    key: QueuedKey,
-    input: Uint8Array,
-    notBefore: Timestamp | undefined,
-    options: SendOptions,
-  ): Promise<void> {
-    this.#hasLarge = true;
-    const bytes = await sendLargeInput(this.#options.queue, key, input, notBefore, options);
-    // From now on it takes no memory here.
-    if (!this.#open.has(key.firstPlace)) return;
-    this.#open.set(key.firstPlace, bytes);
-    this.#openBytes -= input.length - bytes;
-  }
-
-  #tellConfirmed({ firstPlace, count }: BatchKey): void {
-    if (this.#awaited.size === 0) return;
-    for (let place = firstPlace; place < firstPlace + count; place += 1) {
-      this.#awaited.get(place)?.();
-      this.#awaited.delete(place);
-    }
   }
 
   #hear(key: BatchKey, results: TaskResults): void {
@@ -393,8 +301,4 @@ export class TaskCall {
 
 function bytesOf(outcome: Outcome): number {
   return 'output' in outcome ? valueBytes(outcome.output) : 0;
-}
-
-function isIn({ firstPlace, count }: BatchKey, place: number): boolean {
-  return place >= firstPlace && place < firstPlace + count;
 }
