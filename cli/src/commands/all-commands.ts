@@ -92,6 +92,8 @@ import { secretSet } from './secret/set.ts';
 import { taskBench } from './task/bench.ts';
 import { taskCancel } from './task/cancel.ts';
 import { taskFailed } from './task/failed.ts';
+import { taskKeep } from './task/keep.ts';
+import { taskLimit } from './task/limit.ts';
 import { taskList } from './task/list.ts';
 import { taskMap } from './task/map.ts';
 import { taskPurge } from './task/purge.ts';
@@ -205,6 +207,8 @@ export const allCommands: readonly CommandSpec[] = [
   taskRetry,
   taskCancel,
   taskPurge,
+  taskLimit,
+  taskKeep,
   taskRemove,
   taskQueueStart,
   taskQueueStatus,

@@ -17,8 +17,8 @@ beforeEach(() => {
 const worker = (instance: number, running: number, idleMs: number | undefined = 90_000) => {
   return { worker: `hash-${instance}@n1`, concurrency: 1, done: 5, idleMs, running, tasks: [] };
 };
-const look = (nowMs: number, waiting: number, ...workers: ReturnType<typeof worker>[]) =>
-  findStuck(consensus.state, 'hash', { waiting, workers }, free, nowMs).map(({ id }) => id);
+const look = (nowMs: number, ready: number, ...workers: ReturnType<typeof worker>[]) =>
+  findStuck(consensus.state, 'hash', { ready, workers }, free, nowMs).map(({ id }) => id);
 
 test('a worker that is free for a minute while tasks wait is found, and one that works is not', () => {
   expect(look(0, 9, worker(0, 1), worker(1, 0))).toEqual([]);

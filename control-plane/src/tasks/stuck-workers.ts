@@ -12,7 +12,7 @@ const REASON = 'it was free for a minute, and took no tasks although some wait';
 export function findStuck(
   state: Pick<FleetState, 'allocationsOfJob' | 'nodes'>,
   job: string,
-  { waiting, workers }: Pick<QueueFigures, 'waiting' | 'workers'>,
+  { ready, workers }: Pick<QueueFigures, 'ready' | 'workers'>,
   free: FreeWorkers,
   nowMs: number,
 ): readonly { readonly id: string; readonly reason: string }[] {
@@ -20,7 +20,7 @@ export function findStuck(
     // As workers call themselves by what the agent tells them.
     const name = `${job}-${row.instance}@${state.nodes.get(row.nodeId)?.name ?? ''}`;
     const worker = workers.find((each) => each.worker === name);
-    const isFree = waiting > 0 && worker?.running === 0;
+    const isFree = ready > 0 && worker?.running === 0;
     if (!isFree || isFinal(row) || row.desired === 'stop') {
       free.delete(name);
       continue;

@@ -198,7 +198,8 @@ function withoutBusy(wanted: number, count: number, job: string, { workers }: Pi
   return Math.max(wanted, left);
 }
 
-function lookAt({ waiting, running, workers }: QueueFigures, atMs: number, before: Look | undefined): Look {
+/** More workers do nothing for what a limit holds back. */
+function lookAt({ ready: waiting, running, workers }: QueueFigures, atMs: number, before: Look | undefined): Look {
   const done = workers.reduce((sum, worker) => sum + worker.done, 0);
   const places = workers.reduce((sum, worker) => sum + worker.concurrency, 0);
   const seconds = before === undefined ? 1 : Math.max(1, atMs - before.atMs) / 1_000;

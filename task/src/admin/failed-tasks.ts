@@ -40,14 +40,15 @@ export async function* failedTasks(queue: Queue, call: string | undefined): Asyn
 export async function retryFailed(queue: Queue, call: string | undefined, signal: AbortSignal): Promise<number> {
   let count = 0;
   for await (const { key, sequence, data } of letters(queue, call)) {
-    const { places, inputs, lane } = fromBinary(FailedTasksSchema, data);
+    const { places, inputs, lane, namespace } = fromBinary(FailedTasksSchema, data);
     const [firstPlace = 0] = places;
     const owned = places.map((place, index) => bringBack(queue, { call: key.call, place }, inputs[index], signal));
     // Newer ones have taken the room of a large input.
     if ((await Promise.all(owned)).includes(false)) continue;
-    const stand = { when: 'now' as const, lane: LANES.find((each) => each === lane) ?? 'normal-some' };
+    const shared = LANES.find((each) => each === lane) ?? 'normal-some';
+    const stand = { when: 'now' as const, lane: queue.limits.laneOf(namespace) ?? shared };
     const next = { call: key.call, firstPlace, count: places.length, generation: key.generation + 1, ...stand };
-    const batch = { firstPlace, places, inputs, failures: 0, largeOutputs: true };
+    const batch = { firstPlace, places, inputs, namespace, largeOutputs: true };
     await queue.callerRoom.send(data.length, { signal }, () => sendBatch(queue, next, batch, { signal }));
     await queue.manager.streams.deleteMessage(queue.names.failedStream, sequence, false);
     count += places.length;

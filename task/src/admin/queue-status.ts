@@ -2,7 +2,8 @@ import { type ConsumerInfo, jetstreamManager } from '@nats-io/jetstream';
 import { isApiError } from '../queue/api-error.ts';
 import type { QueueConnection } from '../queue/connect-queue.ts';
 import { consumerStates } from '../queue/consumer-states.ts';
-import { LANES, type Lane, parseQueuedKey, type QueuedKey, type When } from '../queue/lanes.ts';
+import { LANES, type Lane, ownLane, parseQueuedKey, type QueuedKey, type When } from '../queue/lanes.ts';
+import { Limits } from '../queue/limits.ts';
 import { type BatchKey, parseBatchKey } from '../queue/names.ts';
 import { openQueue, type Queue, queueError } from '../queue/open-queue.ts';
 import { subjectsOf } from '../queue/stored-results.ts';
@@ -24,7 +25,18 @@ export interface QueueStatus {
   readonly failed: number;
   /** Workers that ask for tasks and get none. */
   readonly idleWorkers: number;
+  /** Of the namespaces that have one; their tasks are in the numbers above too. */
+  readonly limits: readonly LimitStatus[];
+  /** Of those that wait, how many a free worker could begin: limits hold back the others. */
+  readonly ready: number;
 }
+
+type LimitStatus = {
+  readonly namespace: string;
+  readonly limit: number;
+  readonly running: number;
+  readonly waiting: number;
+};
 
 const PREFIX = 'cell-task-';
 /** Of delayed ones, whose names say how many tasks they have; of more, each counts as one. */
@@ -50,7 +62,8 @@ export async function queueNamesAt(connection: QueueConnection): Promise<readonl
 
 export async function queueStatus(queue: Queue): Promise<QueueStatus> {
   const { manager, names, name } = queue;
-  const consumers = await consumerStates(queue);
+  const [consumers, { config }] = await Promise.all([consumerStates(queue), manager.streams.info(names.taskStream)]);
+  const known = new Limits(config.metadata);
   const delayedBatches = batchesAt(consumers, 'later');
   const [now, again, later, failed, oldestAtMs] = await Promise.all([
     queuedAt(queue, 'now'),
@@ -60,19 +73,24 @@ export async function queueStatus(queue: Queue): Promise<QueueStatus> {
     oldest(queue),
   ]);
   const byLane = Map.groupBy(now, ({ lane }) => lane);
-  let count = 0;
-  let running = 0;
-  for (const lane of LANES) {
+  const countAt = (lane: Lane) => {
     const batches = batchesAt(consumers, lane);
     const tasks = countTasks(byLane.get(lane) ?? [], batches);
-    count += tasks;
+    const held = consumers.get(lane)?.num_ack_pending ?? 0;
     // Batches say in their names how many tasks they have; which of them a worker has is known of their number only.
-    running += Math.round((tasks * (consumers.get(lane)?.num_ack_pending ?? 0)) / Math.max(1, batches));
-  }
+    const running = known.at(lane) === undefined ? Math.round((tasks * held) / Math.max(1, batches)) : held;
+    return { running, waiting: Math.max(0, tasks - running) };
+  };
+  const counts = [...LANES, ...known.lanes].map(countAt);
+  const waiting = sum(counts.map((each) => each.waiting));
+  const running = sum(counts.map((each) => each.running));
+  const limits = [...known.all]
+    .filter(([, limit]) => limit !== Infinity)
+    .map(([namespace, limit]) => ({ namespace, limit, ...countAt(ownLane(namespace)) }));
   const toRetry = countTasks(again, batchesAt(consumers, 'again'));
   return {
     name,
-    waiting: count - running,
+    waiting,
     begun: running + toRetry,
     running,
     toRetry,
@@ -80,6 +98,8 @@ export async function queueStatus(queue: Queue): Promise<QueueStatus> {
     oldestAtMs,
     failed: countTasks(Object.keys(failed.state.subjects ?? {}).map(parseBatchKey), failed.state.messages),
     idleWorkers: idleWorkersAt(consumers),
+    limits,
+    ready: waiting - sum(limits.map((each) => Math.max(0, each.waiting - Math.max(0, each.limit - each.running)))),
   };
 }
 
@@ -115,6 +135,9 @@ async function oldest({ manager, names }: Queue): Promise<number | undefined> {
 
 /** Servers name a hundred thousand batches at most: of more, these stand for all. */
 function countTasks(keys: readonly BatchKey[], batches: number): number {
-  const sum = keys.reduce((total, { count }) => total + count, 0);
-  return keys.length === 0 ? 0 : Math.round((sum * batches) / keys.length);
+  return keys.length === 0 ? 0 : Math.round((sum(keys.map(({ count }) => count)) * batches) / keys.length);
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, number) => total + number, 0);
 }

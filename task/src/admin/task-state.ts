@@ -3,6 +3,7 @@ import type { ConsumerInfo } from '@nats-io/jetstream';
 import { outcomesOf } from '../calls/outcome.ts';
 import { consumerStates } from '../queue/consumer-states.ts';
 import { LANES, type Lane } from '../queue/lanes.ts';
+import { DEFAULT_NAMESPACE } from '../queue/limits.ts';
 import type { Queue } from '../queue/open-queue.ts';
 import { placesOf, queuedBatches, queuedMessage, storedResults } from '../queue/stored-results.ts';
 import { shownValue } from '../queue/values.ts';
@@ -23,6 +24,8 @@ export type TaskState =
       /** Batches in more urgent lanes. */
       readonly urgent: number;
       readonly idleWorkers: number;
+      /** Of its namespace, while so many of its tasks are under way as that allows. */
+      readonly limit: { readonly namespace: string; readonly tasks: number } | undefined;
       readonly failures: number;
       /** Of its last try. */
       readonly reason: string | undefined;
@@ -77,18 +80,21 @@ async function queuedState(
   for (const key of await queuedBatches(queue, call)) {
     const message = await queuedMessage(queue, key);
     if (message === undefined || !placesOf(message.batch).includes(place)) continue;
-    const { failures, notBefore } = message.batch;
+    const { failures, notBefore, namespace } = message.batch;
     const notBeforeMs = notBefore === undefined ? undefined : timestampMs(notBefore);
     const state = batchState(key, message, consumers);
     const atWork =
       state === 'begun' ? (await tasksAtWork(queue, call)).find((each) => each.place === place) : undefined;
     const { lane } = key;
     const idleWorkers = idleWorkersAt(consumers);
+    const tasks = queue.limits.at(lane) ?? Infinity;
+    const isAtLimit = (consumers.get(lane)?.num_ack_pending ?? 0) >= tasks;
     return {
       state,
       lane,
       ...ahead(consumers, lane, message.sequence),
       idleWorkers,
+      limit: isAtLimit ? { namespace: namespace || DEFAULT_NAMESPACE, tasks } : undefined,
       failures,
       reason,
       notBeforeMs,
@@ -102,6 +108,8 @@ function ahead(consumers: ReadonlyMap<string, ConsumerInfo>, lane: Lane, sequenc
   const pending = (name: Lane) => consumers.get(name)?.num_pending ?? 0;
   // Between two numbers of one lane there are others.
   const between = sequence - (consumers.get(lane)?.delivered.stream_seq ?? 0) - 1;
-  const urgent = LANES.slice(0, LANES.indexOf(lane)).reduce((sum, each) => sum + pending(each), 0);
+  // Those of namespaces take turns with "normal".
+  const rank = LANES.indexOf(LANES.includes(lane) ? lane : 'normal-some');
+  const urgent = LANES.slice(0, rank).reduce((sum, each) => sum + pending(each), 0);
   return { before: Math.max(0, Math.min(between, pending(lane) - 1)), urgent };
 }

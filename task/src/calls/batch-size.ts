@@ -21,14 +21,14 @@ export function figuresOf(results: TaskResults): TaskFigures {
 
 /**
  * How many tasks go into one batch. Each batch costs the servers a sync to their disks, a task does not; but a batch is
- * done by one worker.
+ * done by one worker, and under a limit at one of its places.
  */
-export function batchSize(figures: TaskFigures | undefined): number {
+export function batchSize(figures: TaskFigures | undefined, isLimited: boolean): number {
   // Until one was done nobody knows how long it takes.
   if (figures === undefined) return 1;
   const { taskUs, processorUs, concurrency, outputBytes } = figures;
   // Tasks that wait for something else than its processor go side by side.
-  const byTime = (BATCH_MS * US_PER_MS * concurrency) / Math.max(taskUs, 1);
+  const byTime = (BATCH_MS * US_PER_MS * (isLimited ? 1 : concurrency)) / Math.max(taskUs, 1);
   const byProcessor = (BATCH_MS * US_PER_MS) / Math.max(processorUs, 1);
   const byBytes = OUTPUTS_BYTES_MAX / Math.max(outputBytes, 1);
   return Math.max(1, Math.min(BATCH_TASKS_MAX, Math.floor(Math.min(byTime, byProcessor, byBytes))));

@@ -1,6 +1,6 @@
 /** Puts the inputs of a call into batches, and sends these. */
 import type { Timestamp } from '@bufbuild/protobuf/wkt';
-import { laneFor, type Priority, type QueuedKey } from '../queue/lanes.ts';
+import { type Lane, laneFor, type Priority, type QueuedKey } from '../queue/lanes.ts';
 import type { BatchKey } from '../queue/names.ts';
 import type { Queue } from '../queue/open-queue.ts';
 import { sendBatch } from '../queue/send-batch.ts';
@@ -13,6 +13,8 @@ export interface SendingOptions {
   readonly onWait?: ((reason: string) => void) | undefined;
   /** Default: "normal" */
   readonly priority?: Priority | undefined;
+  /** Default: "default" */
+  readonly namespace?: string | undefined;
   /** No worker begins its tasks before, by the clocks of the servers. */
   readonly notBefore?: Timestamp | undefined;
 }
@@ -60,6 +62,11 @@ export class Outbox {
     return this.#unconfirmed.size >= SENDING_MAX;
   }
 
+  /** Of its namespace, if that has a limit. */
+  get ownLane(): Lane | undefined {
+    return this.#options.queue.limits.laneOf(this.#options.namespace ?? '');
+  }
+
   /** `place` follows the one before, unless `flush` was called in between; `tasksMax`: of a batch. */
   add(place: number, input: Uint8Array, tasksMax: number): void {
     const bytesMax = this.#options.queue.payloadBytesMax;
@@ -93,7 +100,7 @@ export class Outbox {
     this.#inputs = [];
     this.#bytes = 0;
     const when = notBefore === undefined ? ('now' as const) : ('later' as const);
-    const lane = laneFor(priority, queue.underWay.tasks - inputs.length);
+    const lane = this.ownLane ?? laneFor(priority, queue.underWay.tasks - inputs.length);
     const key = { call: id, firstPlace: this.#firstPlace, count: inputs.length, generation: 0, when, lane };
     this.#sender.onSent(key);
     this.#unconfirmed.add(key);
@@ -124,8 +131,8 @@ export class Outbox {
   }
 
   #send(key: QueuedKey, inputs: Uint8Array[], bytes: number): Promise<void> {
-    const { queue, notBefore, onWait } = this.#options;
-    const batch = { firstPlace: key.firstPlace, places: [], inputs, failures: 0, notBefore, largeOutputs: true };
+    const { queue, notBefore, namespace = '', onWait } = this.#options;
+    const batch = { firstPlace: key.firstPlace, inputs, notBefore, namespace, largeOutputs: true };
     const options = { signal: this.#sending.signal, onWait };
     return queue.callerRoom.send(bytes, options, () => sendBatch(queue, key, batch, options));
   }

@@ -11,7 +11,7 @@ export interface Single {
   result(): Promise<unknown>;
 }
 
-export type SinglesOptions = Pick<TaskCallOptions, 'onWait' | 'onProgress' | 'priority' | 'notBefore'>;
+export type SinglesOptions = Pick<TaskCallOptions, 'onWait' | 'onProgress' | 'priority' | 'namespace' | 'notBefore'>;
 
 /** Tasks of one call of which each is waited for by itself. */
 export class Singles {
@@ -52,7 +52,7 @@ export class Singles {
     this.#waiting.set(0, waiting);
     this.call.expect();
     if (!(await this.call.resume())) {
-      const message = `Nothing is known of the task "${this.#id}/0" any more: results are kept for a day`;
+      const message = `Nothing is known of the task "${this.#id}/0" any more: its result is older than "cellctl task keep" says`;
       throw new TaskError('CELL_E_NOT_FOUND', message);
     }
     return (await waiting.promise)();

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { defineTask } from '../define-task.ts';
+import { Limits } from '../queue/limits.ts';
 import type { Queue } from '../queue/open-queue.ts';
 import { feedCall } from './feed-call.ts';
 import { TaskCall } from './task-call.ts';
@@ -10,6 +11,7 @@ function callBy(publish: () => Promise<unknown>): TaskCall {
   const queue = {
     names: { done: 'done', task: 'task' },
     payloadBytesMax: 1_000,
+    limits: new Limits({}),
     underWay: { tasks: 0 },
     server: { onReconnect: () => () => {} },
     connection: { subscribe: () => ({ unsubscribe() {} }), isClosed: () => false },

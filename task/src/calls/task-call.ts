@@ -141,7 +141,7 @@ export class TaskCall {
       return place;
     }
     this.#opened(place, input.length);
-    if (!isQueued) this.#outbox.add(place, input, batchSize(this.#figures));
+    if (!isQueued) this.#outbox.add(place, input, batchSize(this.#figures, this.#outbox.ownLane !== undefined));
     return place;
   }
 

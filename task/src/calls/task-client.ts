@@ -6,6 +6,7 @@ import { TaskResultsSchema } from '@cell/proto';
 import type { Inputs, TaskDefinition } from '../define-task.ts';
 import { connectQueue, type QueueConnection } from '../queue/connect-queue.ts';
 import { PRIORITIES, type Priority } from '../queue/lanes.ts';
+import { checkNamespace, followLimits } from '../queue/limits.ts';
 import { openQueue, type Queue } from '../queue/open-queue.ts';
 import type { QueueAddress } from '../queue/queue-address.ts';
 import { parseReference } from '../queue/value-reference.ts';
@@ -27,7 +28,7 @@ const LATER_TOGETHER = 100;
 export interface CallOptions {
   /**
    * Makes the call the same one if it is made again: what is queued is not queued again, and what is done comes from what
-   * is stored, for a day. Without it nobody can ask for the results later.
+   * is stored, by default for a day. Without it nobody can ask for the results later.
    */
   readonly id?: string | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -39,6 +40,8 @@ export interface CallOptions {
   readonly onProgress?: ((progress: Progress) => void) | undefined;
   /** Over the whole queue, whoever sends them. Default: "normal" */
   readonly priority?: Priority | undefined;
+  /** Whose tasks they are, for "cellctl task limit". Default: that of the job or token, or "default" */
+  readonly namespace?: string | undefined;
 }
 
 export interface SubmitOptions extends CallOptions, Delay {}
@@ -57,25 +60,27 @@ export interface SubmittedTask<Output> {
 /** Sends tasks to workers, and waits for what they return. */
 export class TaskClient {
   readonly #connection: QueueConnection;
+  readonly #namespace: string | undefined;
   readonly #queues = new Map<string, Promise<Queue>>();
   readonly #singles = new Map<string, Promise<Singles>>();
   readonly #alone = new Set<Singles>();
   /** More on their way to slow disks would come too late. */
   readonly #laterOnes = new Semaphore(LATER_TOGETHER);
 
-  private constructor(connection: QueueConnection) {
+  private constructor(connection: QueueConnection, namespace: string | undefined) {
     this.#connection = connection;
+    this.#namespace = namespace;
   }
 
   static async connect(address: QueueAddress): Promise<TaskClient> {
-    return new TaskClient(await connectQueue(address, 'cell-tasks'));
+    return new TaskClient(await connectQueue(address, 'cell-tasks'), address.namespace);
   }
 
   /** Resolves once the task is safe: on the disks of the servers, whatever happens to this process. */
-  async submit<I, O>(task: TaskDefinition<I, O>, input: I, options: SubmitOptions = {}): Promise<SubmittedTask<O>> {
+  async submit<I, O>(task: TaskDefinition<I, O>, input: I, given: SubmitOptions = {}): Promise<SubmittedTask<O>> {
+    const options = this.#checked(given);
     const bytes = encodeValue(await checkInput(task, input));
-    const { id, onWait, onProgress, priority } = options;
-    checkPriority(priority);
+    const { id, onWait, onProgress } = options;
     const notBefore = notBeforeOf(options);
     if (notBefore !== undefined) {
       const later = () => this.#submitLater(task.name, bytes, options, notBefore);
@@ -85,7 +90,7 @@ export class TaskClient {
     // Where there is no room for a large one, others go on.
     const isShared = isPlain && bytes.length < ALONE_BYTES_MIN;
     const submitted = isShared
-      ? (await this.#runningCall(task.name, priority)).submit(bytes)
+      ? (await this.#runningCall(task.name, options)).submit(bytes)
       : this.#submitAlone(task.name, bytes, options);
     return submitted as Promise<SubmittedTask<O>>;
   }
@@ -110,10 +115,10 @@ export class TaskClient {
   async *#run<I, O>(
     task: TaskDefinition<I, O>,
     inputs: Inputs<I>,
-    { id: givenId, signal, onWait, onProgress, priority }: CallOptions,
+    options: CallOptions,
     arrivals: Arrivals,
   ): AsyncGenerator<TaskResult<O>, void> {
-    checkPriority(priority);
+    const { id: givenId, signal, onWait, onProgress, priority, namespace } = this.#checked(options);
     const source = beginInputs(inputs);
     const queue = await this.#queue(task.name);
     const id = givenId ?? newCallId();
@@ -128,6 +133,7 @@ export class TaskClient {
       onWait,
       onProgress,
       priority,
+      namespace,
       onFailed: fail,
       onOutcome: (outcome) => arrivals.add(outcome),
     });
@@ -171,22 +177,30 @@ export class TaskClient {
     await this.#connection.nats.close();
   }
 
+  /** Programs without types may say anything. */
+  #checked<Options extends CallOptions>(options: Options): Options {
+    const { priority, namespace = this.#namespace } = options;
+    checkPriority(priority);
+    if (namespace !== undefined) checkNamespace(namespace);
+    return { ...options, namespace };
+  }
+
   #queue(name: string): Promise<Queue> {
     const known = this.#queues.get(name);
     if (known !== undefined) return known;
     const opening = openQueue(this.#connection, name);
     this.#queues.set(name, opening);
-    opening.catch(() => this.#queues.delete(name));
+    opening.then(followLimits, () => this.#queues.delete(name));
     return opening;
   }
 
   /** One for all that is submitted without an id, so that what comes together is stored together. */
-  #runningCall(name: string, priority: Priority = 'normal'): Promise<Singles> {
-    const key = `${priority} ${name}`;
+  #runningCall(name: string, { priority = 'normal', namespace }: CallOptions): Promise<Singles> {
+    const key = `${priority} ${namespace} ${name}`;
     const known = this.#singles.get(key);
     if (known !== undefined) return known;
     const opening = this.#queue(name).then(async (queue) => {
-      const singles = new Singles(queue, newCallId(), { priority });
+      const singles = new Singles(queue, newCallId(), { priority, namespace });
       singles.call.learn(await lastFigures(queue));
       return singles;
     });
@@ -203,8 +217,13 @@ export class TaskClient {
     notBefore: (queue: Queue) => Promise<number>,
   ): Promise<Single> {
     const queue = await this.#queue(name);
-    const { onWait, onProgress, priority, id = newCallId() } = options;
-    const singles = new Singles(queue, id, { onWait, priority, notBefore: timestampFromMs(await notBefore(queue)) });
+    const { onWait, onProgress, priority, namespace, id = newCallId() } = options;
+    const singles = new Singles(queue, id, {
+      onWait,
+      priority,
+      namespace,
+      notBefore: timestampFromMs(await notBefore(queue)),
+    });
     try {
       if (options.id !== undefined) await singles.call.resume();
       const submitted = await singles.submit(input);
@@ -270,7 +289,6 @@ function toResult<Output>(
   );
 }
 
-/** Programs without types may say anything. */
 function checkPriority(priority: Priority | undefined): void {
   if (priority === undefined || PRIORITIES.includes(priority)) return;
   throw new TaskError(

@@ -4,8 +4,8 @@ import { type SendOptions, untilStored } from './until-stored.ts';
 const RESERVE = 1 / 8;
 /** Others send as well: after so much of what is left it looks again. */
 const SHARE = 1 / 8;
-/** Of a message, besides its data. */
-const REST_BYTES = 512;
+/** Of a message, besides its data: what it takes of the servers' memory counts too. */
+const REST_BYTES = 2_048;
 /** Even of a large message, unless the queue really is full. */
 const MESSAGE_BYTES_MAX = 2 ** 20;
 const LOOK_MS_MIN = 250;

@@ -15,7 +15,7 @@ export function consumerStates({ manager, names }: Queue): Promise<ReadonlyMap<s
 /** Whether anybody asks for tasks, or is at some. */
 export async function hasWorkers(queue: Queue): Promise<boolean> {
   const states = await consumerStates(queue);
-  return LANES.some((lane) => {
+  return [...LANES, ...queue.limits.lanes].some((lane) => {
     const { num_waiting = 0, num_ack_pending = 0 } = states.get(lane) ?? {};
     return num_waiting + num_ack_pending > 0;
   });

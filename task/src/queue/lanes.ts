@@ -12,8 +12,8 @@ export type Priority = (typeof PRIORITIES)[number];
 export const SIZES = ['few', 'some', 'many'] as const;
 export type Size = (typeof SIZES)[number];
 
-export type Lane = `${Priority}-${Size}`;
-/** The most urgent one first. */
+export type Lane = `${Priority}-${Size}` | `limit-${string}`;
+/** Those that all share, the most urgent one first. */
 export const LANES: readonly Lane[] = PRIORITIES.flatMap((priority) =>
   SIZES.map((size) => `${priority}-${size}` as const),
 );
@@ -36,6 +36,11 @@ const SOME_MAX = 1_000;
 export function laneFor(priority: Priority, open: number): Lane {
   if (open < FEW_MAX) return `${priority}-few`;
   return open < SOME_MAX ? `${priority}-some` : `${priority}-many`;
+}
+
+/** Of a namespace with a limit: see limits.ts. In a subject, and in the name of a consumer, there is no ".". */
+export function ownLane(namespace: string): Lane {
+  return `limit-${namespace.replaceAll('.', '~')}`;
 }
 
 /** Of what has had its turn already, and is to be done by somebody else. */

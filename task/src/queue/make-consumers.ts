@@ -1,7 +1,7 @@
 import { AckPolicy, type ConsumerConfig, type JetStreamManager } from '@nats-io/jetstream';
 import { TaskError } from '../task-error.ts';
 import { isApiError } from './api-error.ts';
-import { HELD, LANES } from './lanes.ts';
+import { HELD, LANES, type Lane, ownLane } from './lanes.ts';
 import type { QueueNames } from './names.ts';
 
 /** Batches of a worker that says nothing for as long are given to others. */
@@ -15,18 +15,15 @@ const NS_PER_MS = 1_000_000;
 const EXISTS = [10_013, 10_105, 10_148];
 /** Of the version that had one consumer for all. */
 const EARLIER = 'workers';
+const COMMON = { ack_policy: AckPolicy.Explicit, max_waiting: PULLS_MAX };
+const NO_LIMIT = -1;
 
 /** One for each lane, and for what waits for its time. */
 export async function makeConsumers(manager: JetStreamManager, names: QueueNames): Promise<void> {
   const there = new Set<string>();
   for await (const { name } of manager.consumers.list(names.taskStream)) there.add(name);
   if (there.has(EARLIER)) await adoptEarlier(manager, names);
-  const common = { ack_policy: AckPolicy.Explicit, max_waiting: PULLS_MAX };
-  const lanes = LANES.map((lane) => ({
-    durable_name: lane,
-    filter_subject: `${names.task}.now.${lane}.>`,
-    ack_wait: SILENCE_MS_MAX * NS_PER_MS,
-  }));
+  const lanes = LANES.map((lane) => laneConfig(names, lane));
   const held = HELD.map((when) => ({
     durable_name: when,
     filter_subject: `${names.task}.${when}.>`,
@@ -34,7 +31,23 @@ export async function makeConsumers(manager: JetStreamManager, names: QueueNames
   }));
   const missing = [...lanes, ...held].filter(({ durable_name }) => !there.has(durable_name));
   // What waits for its time counts as given to somebody, and must not stop all others.
-  await Promise.all(missing.map((each) => add(manager, names, { ...common, ...each, max_ack_pending: -1 })));
+  await Promise.all(missing.map((each) => add(manager, names, { ...COMMON, ...each, max_ack_pending: NO_LIMIT })));
+}
+
+/** Makes or changes the consumer of a namespace, which hands out so many batches at a time. */
+export async function setOwnLane(
+  manager: JetStreamManager,
+  names: QueueNames,
+  namespace: string,
+  max_ack_pending = NO_LIMIT,
+): Promise<void> {
+  const lane = ownLane(namespace);
+  await add(manager, names, { ...COMMON, ...laneConfig(names, lane), max_ack_pending });
+  await manager.consumers.update(names.taskStream, lane, { max_ack_pending });
+}
+
+function laneConfig({ task }: QueueNames, lane: Lane) {
+  return { durable_name: lane, filter_subject: `${task}.now.${lane}.>`, ack_wait: SILENCE_MS_MAX * NS_PER_MS };
 }
 
 async function add(manager: JetStreamManager, names: QueueNames, config: Partial<ConsumerConfig>): Promise<void> {

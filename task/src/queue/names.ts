@@ -26,6 +26,8 @@ export interface QueueNames {
   readonly progress: string;
   /** Where workers are asked how they are. */
   readonly workers: string;
+  /** Where it is told that a limit was changed. */
+  readonly limits: string;
 }
 
 export function queueNames(queue: string): QueueNames {
@@ -46,6 +48,7 @@ export function queueNames(queue: string): QueueNames {
     done: `cell.done.${queue}`,
     progress: `cell.progress.${queue}`,
     workers: `cell.workers.${queue}`,
+    limits: `cell.limits.${queue}`,
   };
 }
 

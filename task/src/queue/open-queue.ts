@@ -16,6 +16,7 @@ import { isApiError } from './api-error.ts';
 import { CallerRoom } from './caller-room.ts';
 import type { QueueConnection } from './connect-queue.ts';
 import { LargeValues } from './large-values.ts';
+import { Limits } from './limits.ts';
 import { makeConsumers } from './make-consumers.ts';
 import { type QueueNames, queueNames } from './names.ts';
 import { patiently } from './patiently.ts';
@@ -35,6 +36,8 @@ export interface Queue {
   /** Of what is too large for a message. */
   readonly large: LargeValues;
   readonly time: ServerTime;
+  /** As they were when it was opened: see `followLimits`. */
+  readonly limits: Limits;
   /** Of all calls from here, tasks that are sent and not done: see `laneFor`. */
   readonly underWay: { tasks: number };
 }
@@ -45,6 +48,8 @@ const BYTES_MAX = [2 ** 30, 2 ** 28, 2 ** 26, 2 ** 24];
 const ROOM_SHARE = 8;
 const SPREAD_MS = 1_500;
 const RESULTS_AGE_MS_MAX = 86_400_000;
+/** Each message takes some 300 bytes of a server's memory, however small it is. */
+const MESSAGES_MAX = 500_000;
 const FAILED_AGE_MS_MAX = 30 * 86_400_000;
 const REPLICAS = 3;
 const PAYLOAD_BYTES_DEFAULT = 2 ** 20;
@@ -53,7 +58,8 @@ const HEADER_BYTES_MAX = 4_096;
 const REQUEST_MS_MAX = 5_000;
 const NS_PER_MS = 1_000_000;
 
-const NOT_FOUND = [10_059, 10_014];
+/** Of a stream, and of a consumer. */
+export const NOT_FOUND = [10_059, 10_014];
 const NO_JETSTREAM = [10_039, 10_076];
 /** Made by somebody else in the meantime, of another size. */
 const EXISTS = [10_058];
@@ -78,7 +84,9 @@ export async function openQueue(
     const payloadBytesMax = (nats.info?.max_payload ?? PAYLOAD_BYTES_DEFAULT) - HEADER_BYTES_MAX;
     const callerRoom = new CallerRoom(async () => {
       const { config, state } = await manager.streams.info(names.taskStream);
-      return { bytes: state.bytes, bytesMax: config.max_bytes };
+      // Many small ones fill it as well.
+      const bytes = Math.max(state.bytes, (state.messages * config.max_bytes) / MESSAGES_MAX);
+      return { bytes, bytesMax: config.max_bytes };
     });
     const client = jetstream(nats, options);
     const large = new LargeValues({
@@ -92,7 +100,8 @@ export async function openQueue(
         }),
     });
     const time = new ServerTime(manager, names.taskStream);
-    const shared = { payloadBytesMax, callerRoom, large, time, underWay: { tasks: 0 } };
+    const limits = new Limits((await patiently(() => manager.streams.info(names.taskStream))).config.metadata);
+    const shared = { payloadBytesMax, callerRoom, large, time, limits, underWay: { tasks: 0 } };
     return { name, names, server, connection: nats, manager, jetstream: client, ...shared };
   } catch (error) {
     if (ifMissing === 'refuse' && isApiError(error, NOT_FOUND)) {
@@ -122,6 +131,7 @@ async function makeWhatIsMissing(manager: JetStreamManager, names: QueueNames, i
     subjects: [`${names.result}.>`],
     retention: RetentionPolicy.Limits,
     max_age: RESULTS_AGE_MS_MAX * NS_PER_MS,
+    max_msgs: MESSAGES_MAX,
     discard: DiscardPolicy.Old,
     // Callers hear of results by it once they are stored, without a consumer for each.
     republish: { src: `${names.result}.>`, dest: `${names.done}.>` },
@@ -132,6 +142,7 @@ async function makeWhatIsMissing(manager: JetStreamManager, names: QueueNames, i
     subjects: [`${names.failed}.>`],
     retention: RetentionPolicy.Limits,
     max_age: FAILED_AGE_MS_MAX * NS_PER_MS,
+    max_msgs: MESSAGES_MAX,
     max_msgs_per_subject: 1,
     discard: DiscardPolicy.Old,
   });

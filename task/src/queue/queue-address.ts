@@ -13,6 +13,8 @@ export interface QueueAddress {
   readonly keyFile?: string | undefined;
   /** For a fleet's own queue, as PEM: a certificate and its key, then whom to trust. */
   readonly login?: string | undefined;
+  /** Whose tasks are sent, for limits. Default: "default" */
+  readonly namespace?: string | undefined;
 }
 
 const URL_DEFAULT = 'nats://127.0.0.1:4222';
@@ -51,8 +53,9 @@ export function readGiven(file: string): Buffer {
   }
 }
 
-/** What the control plane gives to those whom it lets in: URLs in the first line, then PEM. */
+/** What the control plane gives to those whom it lets in: URLs in the first line, perhaps the namespace, then PEM. */
 export function addressFromLogin(text: string): QueueAddress {
   const end = text.indexOf('\n');
-  return { url: text.slice(0, end), login: text.slice(end + 1) };
+  const [, namespace] = /^namespace: (\S+)/m.exec(text) ?? [];
+  return { url: text.slice(0, end), login: text.slice(end + 1), namespace };
 }

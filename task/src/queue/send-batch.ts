@@ -1,5 +1,5 @@
-import { create, toBinary } from '@bufbuild/protobuf';
-import { type TaskBatch, TaskBatchSchema } from '@cell/proto';
+import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
+import { TaskBatchSchema } from '@cell/proto';
 import { isApiError } from './api-error.ts';
 import { type QueuedKey, taskSubject } from './lanes.ts';
 import { renderBatchKey } from './names.ts';
@@ -10,7 +10,7 @@ import { type SendOptions, STORE_REFUSED, untilStored } from './until-stored.ts'
 export async function sendBatch(
   queue: Queue,
   key: QueuedKey,
-  batch: Omit<TaskBatch, '$typeName' | '$unknown' | 'largeOutputs'> & Partial<Pick<TaskBatch, 'largeOutputs'>>,
+  batch: MessageInitShape<typeof TaskBatchSchema>,
   options: SendOptions,
 ): Promise<void> {
   const bytes = toBinary(TaskBatchSchema, create(TaskBatchSchema, batch));

@@ -90,6 +90,7 @@ async function keepFailed(
     errors: failures.map(({ error }) => error),
     worker,
     lane: batch.key.lane,
+    namespace: batch.namespace,
   });
   for (const { index } of failures) {
     const owner = { call: batch.key.call, place: batch.placeOf(index) };
@@ -138,16 +139,16 @@ async function sendRemainder(
   { indexes, failures, notBefore }: TaskRemainder,
   options: SendOptions,
 ): Promise<void> {
-  const { key, inputs } = batch;
+  const { key, inputs, largeOutputs, namespace } = batch;
   const places = indexes.map((index) => batch.placeOf(index));
   const [firstPlace = 0] = places;
   const place = { firstPlace, count: places.length, generation: key.generation + 1 };
   const stand =
     notBefore === undefined
-      ? { when: 'now' as const, lane: firstLane(key.lane) }
+      ? { when: 'now' as const, lane: queue.limits.laneOf(namespace) ?? firstLane(key.lane) }
       : { when: 'again' as const, lane: key.lane };
   const child = { call: key.call, ...place, ...stand };
   const left = indexes.map((index) => inputs[index]).filter((input) => input !== undefined);
-  const { largeOutputs } = batch;
-  await sendBatch(queue, child, { firstPlace, places, inputs: left, failures, notBefore, largeOutputs }, options);
+  const content = { firstPlace, places, inputs: left, failures, notBefore, largeOutputs, namespace };
+  await sendBatch(queue, child, content, options);
 }

@@ -33,10 +33,15 @@ export class HeldBatch {
   left: number;
   /** Of all tasks that are done, milliseconds. */
   takenMs = 0;
+  /** Of tasks that were begun here. */
+  begun = 0;
   /** Whether outputs may be stored beside the results. */
   readonly largeOutputs: boolean;
   /** Nobody needs to see its failures among those that can be sent again. */
   isCancelled = false;
+  readonly namespace: string;
+  /** Its tasks are done one after another, since it takes one place of a limit. */
+  isSerial = false;
   readonly #bytesMax: number;
   #bytes = 0;
 
@@ -53,6 +58,7 @@ export class HeldBatch {
     this.places = batch.places;
     this.failuresBefore = batch.failures;
     this.largeOutputs = batch.largeOutputs;
+    this.namespace = batch.namespace;
     this.outputs = batch.inputs.map(() => NOTHING);
     this.left = batch.inputs.length;
   }

@@ -30,11 +30,12 @@ const FAILED_MS = 5_000;
 const PASSING_MS_MAX = 15_000;
 
 export function pullBatches(queue: Queue, { wanted, onDelivery, onProblem }: PullerOptions): Puller {
-  const { connection } = queue;
+  const { connection, limits } = queue;
   /** When it was seen last that there is nothing. */
   const emptyAtMs = new Map<Lane, number>();
   const channels = new Map(LANES.map((lane) => [lane, channelOf(lane)]));
-  let turn: Turn = turnOrder(Math.random);
+  let turn: Turn = turnOrder([], Math.random);
+  let knownLimits: unknown;
   /** Whether it waits at all of them. */
   let isWaiting = false;
   let waitsUntilMs = 0;
@@ -48,7 +49,7 @@ export function pullBatches(queue: Queue, { wanted, onDelivery, onProblem }: Pul
         works();
         if (delivery.pending === 0) emptyAtMs.set(lane, performance.now());
         else emptyAtMs.delete(lane);
-        turn = turnOrder(Math.random);
+        turn = turnOrder(limits.lanes, Math.random);
         onDelivery(delivery);
         look();
       },
@@ -67,6 +68,7 @@ export function pullBatches(queue: Queue, { wanted, onDelivery, onProblem }: Pul
   function look(): void {
     const now = performance.now();
     if (isStopped || now < waitsUntilMs || connection.isClosed()) return;
+    if (limits.all !== knownLimits) followLanes();
     const room = wanted();
     if (room <= 0) {
       isWaiting = false;
@@ -77,7 +79,7 @@ export function pullBatches(queue: Queue, { wanted, onDelivery, onProblem }: Pul
       // Where it still waits from before there is nothing.
       const next = turn.lanes.find((lane) => channels.get(lane)?.asks === undefined && !isEmpty(lane, now));
       if (next !== undefined) {
-        channels.get(next)?.ask(turn.isUsual ? room : 1, 'now');
+        channels.get(next)?.ask(turn.isUsual ? room : 1, 'now', limits.at(next) !== undefined);
         return;
       }
       isWaiting = true;
@@ -85,8 +87,19 @@ export function pullBatches(queue: Queue, { wanted, onDelivery, onProblem }: Pul
     for (const channel of channels.values()) if (channel.asks === undefined) channel.ask(room, 'wait');
   }
 
+  /** Lanes come with limits, and go when their queue is made anew. */
+  function followLanes(): void {
+    knownLimits = limits.all;
+    const lanes = new Set([...LANES, ...limits.lanes]);
+    for (const lane of lanes) if (!channels.has(lane)) channels.set(lane, channelOf(lane));
+    for (const [lane, channel] of channels) if (!lanes.has(lane) && channels.delete(lane)) channel.stop();
+    turn = turnOrder(limits.lanes, Math.random);
+  }
+
   function isEmpty(lane: Lane, now: number): boolean {
-    return now - (emptyAtMs.get(lane) ?? Number.NEGATIVE_INFINITY) < EMPTY_MS;
+    // Asking those with a limit takes longer, and must not take all the time however many there are.
+    const emptyMs = limits.at(lane) === undefined ? EMPTY_MS : EMPTY_MS * limits.all.size;
+    return now - (emptyAtMs.get(lane) ?? Number.NEGATIVE_INFINITY) < emptyMs;
   }
 
   function works(): void {

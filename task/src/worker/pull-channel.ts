@@ -26,6 +26,8 @@ interface ChannelOptions {
 const EXPIRES_MS = 3_000;
 /** Then the answer of the server got lost. */
 const LATE_MS_MAX = 2_000;
+/** A consumer that is at its limit does not say that there is nothing: it keeps the request until it expires. */
+const AT_LIMIT_MS = 5;
 const NS_PER_MS = 1_000_000;
 const STATUS_HEARTBEAT = 100;
 const STATUS_NOTHING = [404, 408];
@@ -58,12 +60,13 @@ export class PullChannel {
   }
 
   /** For up to so many: "now" what is there, "wait" also what is still to come. */
-  ask(batch: number, how: 'now' | 'wait'): void {
+  ask(batch: number, how: 'now' | 'wait', hasLimit = false): void {
     this.#number += 1;
     this.#left = batch;
     this.#how = how;
     this.#lostAtMs = performance.now() + (how === 'wait' ? EXPIRES_MS : 0) + LATE_MS_MAX;
-    const request = how === 'wait' ? { batch, expires: EXPIRES_MS * NS_PER_MS } : { batch, no_wait: true };
+    const now = { batch, no_wait: true, ...(hasLimit ? { expires: AT_LIMIT_MS * NS_PER_MS } : {}) };
+    const request = how === 'wait' ? { batch, expires: EXPIRES_MS * NS_PER_MS } : now;
     this.#queue.connection.publish(this.#subject, JSON.stringify(request), { reply: `${this.#inbox}.${this.#number}` });
   }
 

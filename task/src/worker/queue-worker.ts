@@ -16,7 +16,7 @@ import { HeldBatch } from './held-batch.ts';
 import { type Puller, pullBatches } from './pull-batches.ts';
 import type { Delivery } from './pull-channel.ts';
 import type { SignsOfLife } from './signs-of-life.ts';
-import { TaskPlaces } from './task-places.ts';
+import { type Rest, TaskPlaces } from './task-places.ts';
 import { type Teller, tellOfWork } from './tell-of-work.ts';
 import { WorkMeter } from './work-meter.ts';
 
@@ -95,7 +95,7 @@ export class QueueWorker {
     this.#bringer.stop();
     clearInterval(this.#sweeper);
     clearInterval(this.#clearer);
-    this.#handBackWaiting();
+    this.#handBackAll(this.#places.takeWaiting());
     await this.#wait(graceMs);
     this.#isAbandoned = true;
     this.#places.abandon(new Error('Its worker had to end'));
@@ -124,10 +124,12 @@ export class QueueWorker {
     }
     const bytesMax = queue.payloadBytesMax / 2;
     const held = new HeldBatch(parseQueuedKey(delivery.subject), delivery, batch, bytesMax, () => queue.time.nowMs());
-    const turns = Math.ceil(held.left / concurrency);
+    held.isSerial = queue.limits.at(held.key.lane) !== undefined;
+    const turns = held.isSerial ? held.left : Math.ceil(held.left / concurrency);
     signs.begin(delivery.reply, turns * definition.timeoutMs + TIMEOUT_GRACE_MS);
     this.#held += 1;
     if (delivery.deliveries > 1) this.#end(held, () => this.#takeOver(held));
+    else if (!held.isSerial && queue.limits.laneOf(held.namespace) !== undefined) this.#move(held);
     else if (this.#isStopping || this.#meter.isFull(this.#places)) this.#handBack(held, [...held.inputs.keys()]);
     else this.#places.add(held);
   }
@@ -135,13 +137,19 @@ export class QueueWorker {
   /** Tasks are expected to take as long as the last ones: what came after one that takes longer goes to others. */
   #clear(): void {
     const { free, waiting, lastDoneMs = 0 } = this.#places;
-    if (free === 0 && waiting > 0 && performance.now() - lastDoneMs > STUCK_MS) this.#handBackWaiting();
+    if (free === 0 && waiting > 0 && performance.now() - lastDoneMs > STUCK_MS)
+      this.#handBackAll(this.#places.takeWaiting());
+    else this.#handBackAll(this.#places.takeSlow(STUCK_MS));
   }
 
-  #handBackWaiting(): void {
-    for (const { batch, indexes } of this.#places.takeWaiting()) {
-      if (indexes.length > 0) this.#handBack(batch, indexes);
-    }
+  #handBackAll(rests: readonly Rest[]): void {
+    for (const { batch, indexes } of rests) if (indexes.length > 0) this.#handBack(batch, indexes);
+  }
+
+  /** It was sent before its namespace had a limit. */
+  #move(batch: HeldBatch): void {
+    batch.handOn([...batch.inputs.keys()], batch.failuresBefore, 'Its namespace has a limit');
+    this.#end(batch, () => this.#store(batch));
   }
 
   #handBack(batch: HeldBatch, indexes: readonly number[]): void {

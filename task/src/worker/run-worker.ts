@@ -2,6 +2,7 @@ import { hostname } from 'node:os';
 import { setTimeout as wait } from 'node:timers/promises';
 import type { AnyTask } from '../define-task.ts';
 import { connectQueue } from '../queue/connect-queue.ts';
+import { followLimits } from '../queue/limits.ts';
 import { openQueue } from '../queue/open-queue.ts';
 import type { QueueAddress } from '../queue/queue-address.ts';
 import { TaskError } from '../task-error.ts';
@@ -49,6 +50,7 @@ export async function runWorker(definitions: readonly AnyTask[], options: Worker
   try {
     const queues = await Promise.all(definitions.map((definition) => openQueue(connection, definition.name)));
     await Promise.all(queues.map(({ time }) => time.measure()));
+    for (const queue of queues) followLimits(queue);
     const workers = definitions.map(
       (definition, index) =>
         new QueueWorker({

@@ -40,14 +40,22 @@ export interface Try {
   readonly abandon: (reason: Error) => void;
 }
 
+/** What was not begun of a batch. */
+export interface Rest {
+  readonly batch: HeldBatch;
+  readonly indexes: readonly number[];
+}
+
 export class TaskPlaces {
   readonly #definition: AnyTask;
   readonly #options: PlacesOptions;
   readonly #batches: HeldBatch[] = [];
+  /** Those that have a place to themselves, and since when. */
+  readonly #serial = new Map<HeldBatch, number>();
   readonly #tries = new Map<number, Try>();
   readonly #free: number[];
   readonly #timer: NodeJS.Timeout;
-  /** Of tasks that were not begun. */
+  /** Of tasks that were not begun, and have no place yet. */
   waiting = 0;
   /** Of tasks that ended, in whatever way. */
   done = 0;
@@ -79,7 +87,7 @@ export class TaskPlaces {
   add(batch: HeldBatch): void {
     this.#batches.push(batch);
     this.waiting += batch.left;
-    for (let starts = Math.min(this.#free.length, batch.left); starts > 0; starts -= 1) {
+    for (let starts = Math.min(this.#free.length, batch.isSerial ? 1 : batch.left); starts > 0; starts -= 1) {
       // The one that has been idle for longest, so that all of them work also where one batch follows another.
       const place = this.#free.shift();
       if (place !== undefined) void this.#work(place);
@@ -87,13 +95,15 @@ export class TaskPlaces {
   }
 
   /** Takes back what was not begun. */
-  takeWaiting(): readonly { readonly batch: HeldBatch; readonly indexes: readonly number[] }[] {
+  takeWaiting(): readonly Rest[] {
     this.waiting = 0;
-    return this.#batches.splice(0).map((batch) => {
-      const indexes = batch.inputs.map((_, index) => index).slice(batch.next);
-      batch.next = batch.inputs.length;
-      return { batch, indexes };
-    });
+    return [...this.#batches.splice(0), ...this.#serial.keys()].map(takeRest);
+  }
+
+  /** The same, of batches that one place has been at for so long. */
+  takeSlow(durationMs: number): readonly Rest[] {
+    const slow = [...this.#serial].filter(([, sinceMs]) => performance.now() - sinceMs > durationMs);
+    return slow.map(([batch]) => takeRest(batch));
   }
 
   /** Ends what is under way, as far as handlers heed their signal; each ends with `reason`. */
@@ -111,11 +121,10 @@ export class TaskPlaces {
   async #work(place: number): Promise<void> {
     let begunMs = performance.now();
     let stretchMs = begunMs;
-    for (let batch = this.#batches[0]; batch !== undefined; batch = this.#batches[0]) {
+    for (let batch = this.#next(); batch !== undefined; batch = this.#next(batch)) {
       const index = batch.next;
       batch.next += 1;
-      this.waiting -= 1;
-      if (batch.next === batch.inputs.length) this.#batches.shift();
+      batch.begun += 1;
       try {
         // Also of one that is there at once: the places take turns.
         const output = await this.#begin(batch, index, place, begunMs);
@@ -137,6 +146,21 @@ export class TaskPlaces {
       }
     }
     this.#free.push(place);
+  }
+
+  /** The batch whose next task a place begins; `last`: the one that it was at. */
+  #next(last?: HeldBatch): HeldBatch | undefined {
+    if (last?.isSerial === true) {
+      if (last.next < last.inputs.length) return last;
+      this.#serial.delete(last);
+    }
+    const [batch] = this.#batches;
+    if (batch === undefined) return undefined;
+    const taken = batch.isSerial ? batch.inputs.length : 1;
+    this.waiting -= taken;
+    if (batch.next + taken === batch.inputs.length) this.#batches.shift();
+    if (batch.isSerial) this.#serial.set(batch, performance.now());
+    return batch;
   }
 
   /** A handler that returns its output at once has nothing to be stopped by. */
@@ -243,6 +267,12 @@ export class Context implements TaskContext {
     this.#controller ??= new AbortController();
     this.#controller.abort(reason);
   }
+}
+
+function takeRest(batch: HeldBatch): Rest {
+  const indexes = [...batch.inputs.keys()].slice(batch.next);
+  batch.next = batch.inputs.length;
+  return { batch, indexes };
 }
 
 function reasonOf(error: unknown): string {

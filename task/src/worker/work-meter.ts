@@ -48,7 +48,9 @@ export class WorkMeter {
 
   /** Of a batch that is done; microseconds for a task. */
   measure(batch: HeldBatch): { taskUs: number; processorUs: number; concurrency: number } {
-    const count = batch.inputs.length;
+    const count = batch.begun;
+    // One that was only handed on says nothing of how long tasks take.
+    if (count === 0) return { taskUs: 0, processorUs: 0, concurrency: this.#concurrency };
     const taskMs = batch.takenMs / count;
     this.#taskMs = this.#taskMs === undefined ? taskMs : mix(this.#taskMs, taskMs);
     this.#tasksPerBatch = Math.max(1, mix(this.#tasksPerBatch, count));

@@ -5,7 +5,7 @@ import { countOf } from '../../output/units.ts';
 import { queueAddress, queueFlagSpecs, taskLane } from './open-queue.ts';
 import { readLines } from './read-lines.ts';
 import { ResultLines } from './result-lines.ts';
-import { priorityFlagSpecs } from './turn-flags.ts';
+import { turnFlagSpecs } from './turn-flags.ts';
 
 const SHOW_MS = 200;
 const MS_PER_S = 1_000;
@@ -18,7 +18,7 @@ export const taskMap = defineCommand({
   description: [
     'Lines are sent as fast as workers do them, and results come in the order of the lines; a task that was given up leaves ' +
       'an empty one. With "--id" the same command goes on where it was: nothing that is done or queued is done again, for ' +
-      'a day.',
+      'as long as results are kept ("cellctl task keep").',
   ],
   arguments: {
     QUEUE: { summary: 'the name of the tasks' },
@@ -27,7 +27,7 @@ export const taskMap = defineCommand({
   flags: {
     id: { kind: 'text', value: 'ID', summary: 'any words that name this work' },
     unordered: { kind: 'switch', summary: 'results as they come' },
-    ...priorityFlagSpecs,
+    ...turnFlagSpecs,
     json: { kind: 'switch', summary: 'each line is a value in JSON, also of the results' },
     ...queueFlagSpecs,
   },
@@ -62,6 +62,7 @@ export const taskMap = defineCommand({
       const results = tasks.stream(defineTask<unknown, unknown>({ name: QUEUE }), inputs(), {
         id: flags.id,
         priority: flags.priority,
+        namespace: flags.namespace,
         signal: world.signal,
         isOrdered: !flags.unordered,
         onWait: tellOnce((reason) => void show([`Waits: ${reason}`])),

@@ -45,11 +45,14 @@ export async function fleetLogin(client: Asker['client'], signal: AbortSignal): 
 
 export async function withConnection<T>(
   asker: Asker,
-  url: string | undefined,
+  where: string | QueueAddress | undefined,
   work: (connection: QueueConnection) => Promise<T>,
 ): Promise<T> {
   const { connectQueue } = await taskLane();
-  const connection = await connectQueue(await queueAddress(asker, url), 'cellctl');
+  const connection = await connectQueue(
+    typeof where === 'object' ? where : await queueAddress(asker, where),
+    'cellctl',
+  );
   try {
     return await work(connection);
   } finally {

@@ -33,7 +33,7 @@ export const taskShow = defineCommand({
     });
     const { done, failed, open } = state;
     if (done + failed + open === 0) {
-      const message = `The queue "${QUEUE}" knows no call "${CALL}": it was never sent, or it was done more than a day ago`;
+      const message = `The queue "${QUEUE}" knows no call "${CALL}": it was never sent, or its results are not kept any more`;
       throw new CliError('CELL_E_NOT_FOUND', message);
     }
     const counts = `${done} done, ${open} not done, ${failed} given up\n`;

@@ -6,14 +6,14 @@ import { tellOnce } from './map.ts';
 import { queueAddress, queueFlagSpecs, taskLane } from './open-queue.ts';
 import { progressText } from './progress-text.ts';
 import { toLine } from './result-lines.ts';
-import { parseMoment, priorityFlagSpecs } from './turn-flags.ts';
+import { parseMoment, turnFlagSpecs } from './turn-flags.ts';
 
 export const taskSubmit = defineCommand({
   path: ['task', 'submit'],
   summary: 'one task; prints its id once it is safe',
   description: [
     'Safe is: on the disks of the queue, whatever happens to this machine. With "--id" the same task is queued once, and its ' +
-      'result stays for a day.',
+      'result stays for a day ("cellctl task keep").',
   ],
   arguments: {
     QUEUE: { summary: 'the name of the task' },
@@ -22,7 +22,7 @@ export const taskSubmit = defineCommand({
   flags: {
     id: { kind: 'text', value: 'ID', summary: 'any words that name this task' },
     wait: { kind: 'switch', summary: 'print its result in the place of its id' },
-    ...priorityFlagSpecs,
+    ...turnFlagSpecs,
     delay: { kind: 'duration', min: '1s', max: '30d', summary: 'no worker begins it earlier than so long from now' },
     at: { kind: 'text', value: 'TIME', summary: 'no worker begins it before: "18:30", "2027-01-31 18:30"' },
     ...queueFlagSpecs,
@@ -34,7 +34,7 @@ export const taskSubmit = defineCommand({
   ],
   async run({ arguments: { QUEUE, INPUT }, flags, world, client, note }) {
     const { defineTask, TaskClient, textOrBytes, VALUE_BYTES_MAX } = await taskLane();
-    const { priority, delay: delayMs } = flags;
+    const { priority, namespace, delay: delayMs } = flags;
     const at = flags.at === undefined ? undefined : parseMoment(flags.at, new Date(world.clock.wallMs()));
     if (at !== undefined && delayMs !== undefined) {
       throw new CliError('CELL_E_USAGE', 'A task has either "--delay" or "--at"');
@@ -50,7 +50,7 @@ export const taskSubmit = defineCommand({
       const task = defineTask<string | Uint8Array, unknown>({ name: QUEUE });
       const onWait = tellOnce((reason) => void note(`Waits: ${reason}`));
       const onProgress = (done: Progress) => void line.show(progressText(done));
-      const options = { id: flags.id, priority, delayMs, at, onWait, ...(flags.wait ? { onProgress } : {}) };
+      const options = { id: flags.id, priority, namespace, delayMs, at, onWait, ...(flags.wait ? { onProgress } : {}) };
       const submitted = await Promise.race([tasks.submit(task, input, options), interrupted.promise]);
       if (!flags.wait) await world.output.write(`${submitted.id}\n`);
       else {

@@ -86,6 +86,28 @@ describe.skipIf(natsServerFile === undefined)('with a NATS server (scripts/fetch
     expect((await run(['submit', 'turns', 'x', '--at', '12:00', '--delay', '1h'])).errors).toContain('either');
   });
 
+  test('a limit is set before the first task, shown with who waits, and lifted', async () => {
+    const said = 'The namespace "shop" has up to 1 task at a time in the queue "few"\n';
+    expect((await run(['limit', 'few', '1', '--namespace', 'shop'])).errors).toBe(said);
+    const over = new AbortController();
+    const working = run(['work', 'few', '--concurrency', '4', '--', 'sleep', '4'], undefined, over.signal);
+    for (const id of ['one', 'two']) await run(['submit', 'few', 'x', '--id', id, '--namespace', 'shop']);
+    await expect.poll(async () => (await run(['limit', 'few'])).output).toMatch(/\nshop +1 +1 +1\n$/);
+    expect((await run(['why', 'few', 'two/0'])).output).toContain('"shop" has reached its limit of 1 task at a time');
+    expect((await run(['limit', 'few', '0'])).errors).toContain('write 1 to 100000, or "none"');
+    await run(['limit', 'few', 'none', '--namespace', 'shop']);
+    expect((await run(['limit', 'few'])).output).toBe('No namespace has a limit in the queue "few"\n');
+    over.abort();
+    await working;
+  });
+
+  test('results are kept for as long as people say', async () => {
+    const kept = await run(['keep', 'copy', '--results', '5m', '--size', '64MiB']);
+    expect(kept.output).toBe('Results are kept for 5m, up to 64.0 MiB and 500000 batches\n');
+    expect((await run(['keep', 'copy'])).output).toBe(kept.output);
+    expect((await run(['keep', 'copy', '--size', '900TiB'])).errors).toContain('have no room');
+  });
+
   test('what a program says while it works is shown to who asks', async () => {
     const over = new AbortController();
     const slow = run(['work', 'slow', '--', 'sh', '-c', 'echo "half: 50 %" >&2; sleep 5'], undefined, over.signal);

@@ -1,13 +1,14 @@
 import { CliError } from '../../cli-error.ts';
 
 /** Of commands that send tasks. */
-export const priorityFlagSpecs = {
+export const turnFlagSpecs = {
   priority: {
     kind: 'choice',
     choices: ['high', 'normal', 'low'],
     default: 'normal',
     summary: 'over the whole queue, whoever sends',
   },
+  namespace: { kind: 'text', value: 'NAMESPACE', summary: 'whose they are, for limits (default: yours, or "default")' },
 } as const;
 
 const CLOCK = /^([01]?\d|2[0-3]):([0-5]\d)$/;

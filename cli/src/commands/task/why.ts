@@ -2,7 +2,7 @@ import type { TaskAtWork, TaskState } from '@cell/task';
 import { CliError } from '../../cli-error.ts';
 import { defineCommand } from '../../command-line/command-spec.ts';
 import { outputFlagSpecs } from '../../command-line/global-flags.ts';
-import { shortDuration } from '../../output/units.ts';
+import { countOf, shortDuration } from '../../output/units.ts';
 import { queueFlagSpecs, taskLane, withQueue } from './open-queue.ts';
 import { progressText } from './progress-text.ts';
 import { toPlain } from './result-lines.ts';
@@ -24,7 +24,7 @@ export const taskWhy = defineCommand({
       taskState(queue, call, place),
     );
     if (state === undefined) {
-      const message = `The queue "${QUEUE}" knows no task "${ID}": it was never sent, or it was done more than a day ago`;
+      const message = `The queue "${QUEUE}" knows no task "${ID}": it was never sent, or its result is not kept any more`;
       throw new CliError('CELL_E_NOT_FOUND', message);
     }
     await print({ plain: () => toPlain(state), text: ({ nowMs }) => `${explain(state, nowMs)}\n` });
@@ -45,6 +45,11 @@ function explain(task: TaskState, nowMs: number): string {
     const leftMs = (task.notBeforeMs ?? nowMs) - nowMs;
     if (leftMs <= 0) return `${failed}Its time has come${nobody}`;
     return `${failed}${task.failures > 0 ? 'It is tried again' : 'It waits for its time,'} in ${shortDuration(leftMs)}`;
+  }
+  if (task.limit !== undefined) {
+    const { namespace, tasks } = task.limit;
+    const reached = `The namespace "${namespace}" has reached its limit of ${countOf(tasks, 'task')} at a time`;
+    return `${failed}${reached}; batches before it: ${task.before}`;
   }
   if (task.before + task.urgent === 0) return `${failed}It is the next one${nobody}`;
   const urgent = task.urgent === 0 ? '' : `, and ${task.urgent} in more urgent ones`;

@@ -75,7 +75,7 @@ function describeCaller(deps: ApiDeps, caller: Caller) {
 /** Its servers do not know of tokens: it goes on for as long as a certificate, whatever becomes of the token. */
 function letIntoQueue({ consensus, clock, madeSecrets, certificateLifetimeMs }: ApiDeps, caller: Caller) {
   const token = caller.kind === 'person' ? consensus.state.tokens.get(caller.tokenId) : undefined;
-  const login = madeSecrets.taskLogin(`token/${token?.name ?? 'unknown'}`, certificateLifetimeMs);
+  const login = madeSecrets.taskLogin(`token/${token?.name ?? 'unknown'}`, certificateLifetimeMs, token?.namespace);
   return { login, expiresAt: timestampFromMs(clock.wallMs() + certificateLifetimeMs) };
 }
 

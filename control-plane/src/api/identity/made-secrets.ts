@@ -46,14 +46,14 @@ export class MadeSecrets {
       case 'cell:tasks': {
         const who = `${spec.namespace}/${spec.name}/${row.instance}`;
         const login = this.#keep(`${row.id} tasks`, () => this.#taskLogin(who, LIFETIME_MS));
-        return Buffer.from(this.#withServers(login));
+        return Buffer.from(this.#withServers(login, spec.namespace));
       }
     }
   }
 
   /** For a person or a program elsewhere. */
-  taskLogin(who: string, lifetimeMs: number): string {
-    return this.#withServers(this.#taskLogin(who, lifetimeMs));
+  taskLogin(who: string, lifetimeMs: number, namespace = ''): string {
+    return this.#withServers(this.#taskLogin(who, lifetimeMs), namespace);
   }
 
   #certificate({ nodeId }: AllocationRow, job: string): string {
@@ -73,8 +73,8 @@ export class MadeSecrets {
     return [chain, privateKey, ...issuer.trust].join('');
   }
 
-  /** Where they are stands before the first certificate, where programs that read certificates pass over it. */
-  #withServers(login: string): string {
+  /** Where they are, and whose tasks it sends, stands before the first certificate, where programs that read certificates pass over it. */
+  #withServers(login: string, namespace: string): string {
     const { state } = this.#deps.consensus;
     const placed = placedInstances(state, TASK_QUEUE.job);
     const job = state.jobs.get(TASK_QUEUE.job);
@@ -90,7 +90,7 @@ export class MadeSecrets {
     const servers = endpointsOf(state, TASK_QUEUE.job)
       .filter(({ port }) => port === TASK_QUEUE.port)
       .map(({ host, number }) => `tls://${joinAddress(host, number)}`);
-    return `${servers.join(',')}\n${login}`;
+    return [servers.join(','), ...(namespace === '' ? [] : [`namespace: ${namespace}`]), login].join('\n');
   }
 
   #keep(key: string, make: () => string): string {

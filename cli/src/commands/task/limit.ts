@@ -1,0 +1,68 @@
+import { CliError } from '../../cli-error.ts';
+import { defineCommand } from '../../command-line/command-spec.ts';
+import { outputFlagSpecs } from '../../command-line/global-flags.ts';
+import { type Column, renderTable } from '../../output/table.ts';
+import { countOf } from '../../output/units.ts';
+import { queueAddress, queueFlagSpecs, taskLane, withConnection } from './open-queue.ts';
+
+const LIMIT_MAX = 100_000;
+const COLUMNS: readonly Column[] = [
+  { title: 'NAMESPACE', widthMin: 12 },
+  { title: 'LIMIT', align: 'right' },
+  { title: 'RUNNING', align: 'right' },
+  { title: 'WAITING', align: 'right' },
+];
+
+export const taskLimit = defineCommand({
+  path: ['task', 'limit'],
+  summary: 'how many tasks of a namespace are done at a time',
+  description: [
+    'By all workers together, also for tasks that wait already; what is under way goes on. Such tasks are begun in the order in ' +
+      'which they came, whatever their priority. Up to 20 namespaces of a queue can have a limit.',
+  ],
+  arguments: {
+    QUEUE: { summary: 'the name of the tasks' },
+    COUNT: { summary: '1 or more, or "none"; without it, shows the limits', optional: true },
+  },
+  flags: {
+    namespace: { kind: 'text', value: 'NAMESPACE', summary: 'whose tasks (default: yours, or "default")' },
+    ...outputFlagSpecs,
+    ...queueFlagSpecs,
+  },
+  examples: [
+    { command: 'cellctl task limit scrape 5', what: 'Spares the site, however many workers there are' },
+    { command: 'cellctl task limit render 20 --namespace shop', what: 'Leaves workers for others' },
+    { command: 'cellctl task limit render', what: 'What is set, and who waits' },
+  ],
+  async run(input) {
+    const { flags, print, note } = input;
+    const { QUEUE, COUNT } = input.arguments;
+    const { DEFAULT_NAMESPACE, openQueue, queueStatus, setLimit } = await taskLane();
+    const limit = COUNT === undefined ? undefined : parseLimit(COUNT);
+    const address = await queueAddress(input, flags['queue-url']);
+    const namespace = flags.namespace ?? address.namespace ?? DEFAULT_NAMESPACE;
+    await withConnection(input, address, async (connection) => {
+      // A limit may have to be there before the first task.
+      const queue = await openQueue(connection, QUEUE, limit === undefined ? 'refuse' : 'make');
+      if (COUNT !== undefined) {
+        await setLimit(queue, namespace, limit);
+        const what = limit === undefined ? 'has no limit' : `has up to ${countOf(limit, 'task')} at a time`;
+        await note(`The namespace "${namespace}" ${what} in the queue "${QUEUE}"`);
+        return;
+      }
+      const { limits } = await queueStatus(queue);
+      const rows = limits.map((each) => [each.namespace, ...[each.limit, each.running, each.waiting].map(String)]);
+      await print({
+        plain: () => ({ limits }),
+        text: (style) =>
+          rows.length === 0 ? `No namespace has a limit in the queue "${QUEUE}"\n` : renderTable(COLUMNS, rows, style),
+      });
+    });
+  },
+});
+
+function parseLimit(text: string): number | undefined {
+  if (text === 'none') return undefined;
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= LIMIT_MAX) return Number(text);
+  throw new CliError('CELL_E_USAGE', `Cannot take "${text}" as a limit; write 1 to ${LIMIT_MAX}, or "none" to lift it`);
+}

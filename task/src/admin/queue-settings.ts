@@ -1,0 +1,64 @@
+/** What people set for a queue: limits of namespaces, and how long results are kept. */
+import { isApiError } from '../queue/api-error.ts';
+import { checkNamespace, limitEntry } from '../queue/limits.ts';
+import { setOwnLane } from '../queue/make-consumers.ts';
+import { NOT_FOUND, type Queue, queueError } from '../queue/open-queue.ts';
+import { patiently } from '../queue/patiently.ts';
+import { TaskError } from '../task-error.ts';
+
+/** The oldest go first, when any of these is reached. */
+export interface KeptResults {
+  readonly ageMs: number;
+  readonly bytes: number;
+  /** Of batches: each takes some 300 bytes of the servers' memory. */
+  readonly count: number;
+}
+
+/** Workers ask each lane by itself. */
+const NAMESPACES_MAX = 20;
+const NS_PER_MS = 1_000_000;
+
+/** How many of its tasks are done at a time, by all workers together; undefined lifts it. What is under way goes on. */
+export async function setLimit(queue: Queue, namespace: string, limit: number | undefined): Promise<void> {
+  const { manager, names, name, limits, connection } = queue;
+  checkNamespace(namespace);
+  if (!limits.all.has(namespace) && limit === undefined) return;
+  if (!limits.all.has(namespace) && limits.all.size >= NAMESPACES_MAX) {
+    const todo = 'let several share one, or give some a queue of their own';
+    const message = `${NAMESPACES_MAX} namespaces have had a limit in the queue "${name}", and no more can; ${todo}`;
+    throw new TaskError('CELL_E_LIMIT', message);
+  }
+  try {
+    // First the lane: nobody sends there before it is in the metadata.
+    await patiently(() => setOwnLane(manager, names, namespace, limit));
+    const changed = await patiently(async () => {
+      const { metadata } = (await manager.streams.info(names.taskStream)).config;
+      return manager.streams.update(names.taskStream, { metadata: { ...metadata, ...limitEntry(namespace, limit) } });
+    });
+    limits.learn(changed.config.metadata);
+    connection.publish(names.limits);
+    await connection.flush();
+  } catch (error) {
+    throw queueError(name, error);
+  }
+}
+
+export async function keptResults({ manager, names }: Queue): Promise<KeptResults> {
+  const { config } = await patiently(() => manager.streams.info(names.resultStream));
+  return { ageMs: config.max_age / NS_PER_MS, bytes: config.max_bytes, count: config.max_msgs };
+}
+
+/** Also for those that are there: what is beyond goes at once. */
+export async function keepResults(queue: Queue, { ageMs, bytes, count }: KeptResults): Promise<void> {
+  const { manager, names, name } = queue;
+  const max_age = ageMs * NS_PER_MS;
+  try {
+    await patiently(() => manager.streams.update(names.resultStream, { max_age, max_bytes: bytes, max_msgs: count }));
+    // Few have one for large outputs.
+    await patiently(() => manager.streams.update(names.largeStreams.result, { max_age })).catch((error: unknown) => {
+      if (!isApiError(error, NOT_FOUND)) throw error;
+    });
+  } catch (error) {
+    throw queueError(name, error);
+  }
+}
