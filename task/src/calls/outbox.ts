@@ -36,8 +36,10 @@ const BATCH_BYTES_MAX = 128 * 1024;
 const UNCONFIRMED_MAX = 2;
 /** With more on their way to slow disks, each would come too late and be sent again, and the next ones later still. */
 const SENDING_MAX = 50;
-/** With so many under way, one that is not full waits for more. */
-const OPEN_BATCHES_MIN = 8;
+/**
+ * Between two batches that are not full, while one is under way. Each costs all together as much as a hundred small tasks: sent
+ * as often as they could be, they would take all processor time at half of the highest rate.
+ */
 const GATHER_MS = 5;
 
 export class Outbox {
@@ -49,7 +51,9 @@ export class Outbox {
   #inputs: Uint8Array[] = [];
   #firstPlace = 0;
   #bytes = 0;
-  #hasFlushPlanned = false;
+  #flushedAtMs = 0;
+  #isFlushDue = false;
+  #gathering: NodeJS.Timeout | undefined;
   /** Whether any input was stored beside its batch. */
   hasLarge = false;
 
@@ -75,7 +79,7 @@ export class Outbox {
     this.#inputs.push(input);
     this.#bytes += input.length;
     if (input.length > bytesMax || this.#inputs.length >= tasksMax) this.flush();
-    else this.#planFlush();
+    else this.planFlush();
   }
 
   /** Resolves once the task at this place is on the disks of the servers. */
@@ -99,6 +103,7 @@ export class Outbox {
     if (inputs.length === 0 || this.#sending.signal.aborted) return;
     this.#inputs = [];
     this.#bytes = 0;
+    this.#flushedAtMs = performance.now();
     const when = notBefore === undefined ? ('now' as const) : ('later' as const);
     const lane = this.ownLane ?? laneFor(priority, queue.underWay.tasks - inputs.length);
     const key = { call: id, firstPlace: this.#firstPlace, count: inputs.length, generation: 0, when, lane };
@@ -110,7 +115,7 @@ export class Outbox {
       .then(() => {
         this.#unconfirmed.delete(key);
         this.#tellConfirmed(key);
-        if (this.#inputs.length > 0) this.#planFlush();
+        this.planFlush();
         this.#sender.onConfirmed();
       })
       .catch((error: unknown) => {
@@ -118,16 +123,22 @@ export class Outbox {
       });
   }
 
-  /** At once while little is under way; then a little later, since fuller batches spare everybody work. */
-  #planFlush(): void {
-    if (this.#hasFlushPlanned || this.#unconfirmed.size >= UNCONFIRMED_MAX) return;
-    this.#hasFlushPlanned = true;
+  /** At once while nothing is under way, and after a pause. */
+  planFlush(): void {
+    if (this.#inputs.length === 0 || this.#isFlushDue || this.#unconfirmed.size >= UNCONFIRMED_MAX) return;
+    const isIdle = this.#sender.openBatches() === 0;
+    if (this.#gathering !== undefined && !isIdle) return;
+    const leftMs = isIdle ? 0 : this.#flushedAtMs + GATHER_MS - performance.now();
     const flush = () => {
-      this.#hasFlushPlanned = false;
+      this.#isFlushDue = false;
+      this.#gathering = undefined;
       if (this.#unconfirmed.size < UNCONFIRMED_MAX) this.flush();
     };
-    if (this.#sender.openBatches() < OPEN_BATCHES_MIN) setImmediate(flush);
-    else setTimeout(flush, GATHER_MS);
+    clearTimeout(this.#gathering);
+    this.#isFlushDue = leftMs <= 0;
+    // What is added in the same turn goes along.
+    if (this.#isFlushDue) setImmediate(flush);
+    else this.#gathering = setTimeout(flush, leftMs);
   }
 
   #send(key: QueuedKey, inputs: Uint8Array[], bytes: number): Promise<void> {

@@ -257,6 +257,7 @@ export class TaskCall {
         this.#early.set(outcome.place, outcome);
       }
     }
+    this.#outbox.planFlush();
     this.#tellChanged();
   }
 

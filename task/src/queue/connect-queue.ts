@@ -37,6 +37,8 @@ export async function connectQueue(address: QueueAddress, name: string): Promise
     timeout: CONNECT_TIMEOUT_MS,
     pingInterval: PING_MS,
     maxPingOut: 2,
+    // Otherwise each request makes two errors with their stacks in advance: a third of what it costs.
+    noAsyncTraces: true,
     maxReconnectAttempts: -1,
     reconnectTimeWait: RECONNECT_MS,
     reconnectJitter: RECONNECT_MS,

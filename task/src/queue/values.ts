@@ -6,7 +6,6 @@ import { isUint8Array } from 'node:util/types';
 import { parseReference } from './value-reference.ts';
 
 const RAW = 0;
-const decoder = new TextDecoder('utf-8', { fatal: true });
 const NOTHING = Buffer.from('null');
 
 export function encodeValue(value: unknown): Uint8Array<ArrayBuffer> {
@@ -21,14 +20,18 @@ export function encodeValue(value: unknown): Uint8Array<ArrayBuffer> {
 }
 
 export function decodeValue(bytes: Uint8Array): unknown {
-  if (bytes[0] !== RAW) return JSON.parse(decoder.decode(bytes));
+  if (bytes[0] !== RAW) return JSON.parse(asBuffer(bytes).toString());
   // What comes from the client is a Buffer, which does some things otherwise.
   return new Uint8Array(bytes.buffer, bytes.byteOffset + 1, bytes.length - 1);
 }
 
 /** What people and programs write is mostly text, but need not be. */
 export function textOrBytes(bytes: Uint8Array): string | Uint8Array {
-  return isUtf8(bytes) ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString() : new Uint8Array(bytes);
+  return isUtf8(bytes) ? asBuffer(bytes).toString() : new Uint8Array(bytes);
+}
+
+function asBuffer(bytes: Uint8Array): Buffer {
+  return bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 /** For people, who need not see all of a large one: of that only its size. */

@@ -51,8 +51,8 @@ export class QueueWorker {
   readonly #sweeper: NodeJS.Timeout;
   readonly #clearer: NodeJS.Timeout;
   readonly #sending = new AbortController();
-  /** Batches with tasks under way, or whose results are on their way. */
-  #held = 0;
+  /** Batches with tasks under way, or whose results are on their way; and what ends the signs of life for each. */
+  readonly #held = new Map<HeldBatch, () => void>();
   /** Why results could not be stored, the last time. */
   #waitsFor = '';
   #isStopping = false;
@@ -82,7 +82,7 @@ export class QueueWorker {
     this.#clearer = setInterval(() => this.#clear(), STUCK_MS / 2);
     this.#bringer = bringHeld(queue, sendOptions);
     this.#puller = pullBatches(queue, {
-      wanted: () => (this.#held >= concurrency + UNSTORED_MAX ? 0 : this.#meter.wanted(this.#places)),
+      wanted: () => (this.#held.size >= concurrency + UNSTORED_MAX ? 0 : this.#meter.wanted(this.#places)),
       onDelivery: (delivery) => this.#take(delivery),
       onProblem: (reason) => onProblem(`The queue "${queue.name}" gives no tasks: ${reason}`),
     });
@@ -107,7 +107,7 @@ export class QueueWorker {
 
   async #wait(durationMs: number): Promise<void> {
     const end = performance.now() + durationMs;
-    while (this.#held > 0 && performance.now() < end) await wait(STOP_CHECK_MS);
+    while (this.#held.size > 0 && performance.now() < end) await wait(STOP_CHECK_MS);
   }
 
   #take(delivery: Delivery): void {
@@ -126,8 +126,7 @@ export class QueueWorker {
     const held = new HeldBatch(parseQueuedKey(delivery.subject), delivery, batch, bytesMax, () => queue.time.nowMs());
     held.isSerial = queue.limits.at(held.key.lane) !== undefined;
     const turns = held.isSerial ? held.left : Math.ceil(held.left / concurrency);
-    signs.begin(delivery.reply, turns * definition.timeoutMs + TIMEOUT_GRACE_MS);
-    this.#held += 1;
+    this.#held.set(held, signs.begin(delivery.reply, turns * definition.timeoutMs + TIMEOUT_GRACE_MS));
     if (delivery.deliveries > 1) this.#end(held, () => this.#takeOver(held));
     else if (!held.isSerial && queue.limits.laneOf(held.namespace) !== undefined) this.#move(held);
     else if (this.#isStopping || this.#meter.isFull(this.#places)) this.#handBack(held, [...held.inputs.keys()]);
@@ -210,8 +209,8 @@ export class QueueWorker {
       // The servers give it to another worker once this one has been silent for a while.
       .catch((error: unknown) => this.#options.onProblem(`Cannot store results: ${(error as Error).message}`))
       .finally(() => {
-        this.#options.signs.end(batch.delivery.reply);
-        this.#held -= 1;
+        this.#held.get(batch)?.();
+        this.#held.delete(batch);
         this.#puller.look();
       });
     this.#puller.look();
