@@ -1,8 +1,8 @@
 /**
  * All tests: `node scripts/run-tests.ts`. First those of clusters that need the machine to themselves; then the others,
- * several at a time, and the lab's fleet beside them, since all of these mostly wait; then the unit tests, which mostly
- * count, beside what is left for the lab's machines. Closes with one line over all of them. `PART=unit` runs the unit tests
- * alone, `PART=cluster` and `PART=lab` theirs.
+ * several at a time, since they mostly wait; then the lab's machines, which wait as well, beside the unit tests, which
+ * mostly count. Closes with one line over all of them. `PART=unit` runs the unit tests alone, `PART=cluster` and `PART=lab`
+ * theirs.
  *
  * A file with a test that fails is run once more, by itself. If it passes then, the run does, and says so at its end; with
  * `STRICT=1` it has failed all the same. How long each file took stays in `.cache/test-seconds.json`.
@@ -18,7 +18,7 @@ import { countsText, type TestResults } from './test-reporter.ts';
 
 const ROOT = resolve(import.meta.dirname, '..');
 /** Projects of vitest.config.ts, in the order in which they run; those of one step at once. */
-const STEPS = [['cluster'], ['pairs', 'lab'], ['machines', 'unit']] as const;
+const STEPS = [['cluster'], ['pairs'], ['lab', 'machines', 'unit']] as const;
 type Project = (typeof STEPS)[number][number];
 const PARTS: Readonly<Record<string, readonly Project[]>> = {
   '': ['cluster', 'pairs', 'lab', 'machines', 'unit'],
