@@ -1,4 +1,3 @@
-import type { Queue } from '../queue/open-queue.ts';
 import { TaskError } from '../task-error.ts';
 
 /** When a task is to be done, if not as soon as there is a worker for it. */
@@ -9,11 +8,16 @@ export interface Delay {
   readonly at?: Date | undefined;
 }
 
+/** Not the whole of a queue: programs get these types, and none of the NATS client. */
+interface HasTime {
+  readonly time: { measure(): Promise<void>; nowMs(): number };
+}
+
 const DAY_MS = 86_400_000;
 const DELAY_MS_MAX = 30 * DAY_MS;
 
 /** How to find out the time, by the clocks of the servers; undefined if there is nothing to wait for. */
-export function notBeforeOf({ delayMs, at }: Delay): ((queue: Queue) => Promise<number>) | undefined {
+export function notBeforeOf({ delayMs, at }: Delay): ((queue: HasTime) => Promise<number>) | undefined {
   if (delayMs === undefined && at === undefined) return undefined;
   if (delayMs !== undefined && at !== undefined) {
     throw new TaskError('CELL_E_INVALID', 'A task has either "delayMs" or "at"');

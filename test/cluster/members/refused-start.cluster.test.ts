@@ -12,7 +12,7 @@ import { waitFor } from '../harness/wait-for.ts';
 /** What its unit in systemd does not start again: EX_CONFIG of sysexits.h. */
 const WAITS_FOR_A_PERSON = 78;
 const OTHER_KEYS =
-  '"keyring", "join_token", "join_token_file", "listen", "members", "raft", "leases", "certificates", "acme", "backup", "artifacts", "limits", "http", "log"';
+  '"keyring", "join_token", "join_token_file", "listen", "members", "raft", "leases", "certificates", "acme", "backup", "tasks", "artifacts", "limits", "http", "log"';
 const PROGRAM = resolve(import.meta.dirname, '../../../bin/cell-control-plane');
 
 function rewrite(daemon: Daemon, change: (toml: string) => string): void {

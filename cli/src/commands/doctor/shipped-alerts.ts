@@ -32,4 +32,5 @@ export const SHIPPED_ALERTS: readonly string[] = [
   'CellInstancesRestarting',
   'CellJobRunsFailed',
   'CellJobRunsStuck',
+  'CellTasksUnseen',
 ];
