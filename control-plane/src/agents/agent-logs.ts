@@ -1,5 +1,5 @@
 /** Output of allocations whose agents are connected here: asked for in the session, received in a stream of its own. */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
 import type { Clock } from '@cell/base';
 import { LogStream, type SendLogsRequest, type SendLogsResponse } from '@cell/proto';
@@ -97,6 +97,8 @@ async function following({ rest, brokenOff }: Incoming, signal: AbortSignal): Pr
   const next = await rest.next().catch(() => undefined);
   if (next !== undefined && next.done !== true) return next.value;
   await sleep(resetNoticeMs);
+  // After a pause of this process timers come before what has arrived meanwhile.
+  await nextTurn();
   if (signal.aborted || (next !== undefined && !brokenOff())) return undefined;
   throw new CellError('CELL_E_NODE_UNREACHABLE', 'The agent went away while it sent output; try again');
 }
