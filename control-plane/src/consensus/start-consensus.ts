@@ -154,7 +154,8 @@ export async function startConsensus(deps: ConsensusDeps): Promise<RunningConsen
     pendingChanges: () => submitter.pending,
     registerService(server, requests, introductions) {
       peers.answerOwn(requests);
-      const propose: PeerServiceDeps['propose'] = (term, commands) => submitter.proposeForwarded(term, commands);
+      const propose: PeerServiceDeps['propose'] = (term, commands) =>
+        transport.hurry(submitter.proposeForwarded(term, commands));
       // After a restart its messages to us come at once; ours must not wait for the next attempt to reach it.
       const onPeerUp = (peer: number) => {
         channels.peerIsUp(peer);

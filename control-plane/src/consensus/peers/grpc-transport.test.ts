@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Clock } from '@cell/base';
 import { realClock } from '@cell/base/node';
+import { FakeClock } from '@cell/base/testing';
 import { encodeMessages, type Message, type SnapshotData, type TransportEvents } from '@cell/raft';
 import { type Metadata, Server } from '@grpc/grpc-js';
 import { pino } from 'pino';
@@ -108,6 +109,24 @@ test('what is sent in one turn arrives in one frame, in order', async () => {
   await expect.poll(() => received.length).toBe(1);
   expect(received[0]!.map(({ index }) => index)).toEqual([1, 2, 3]);
   expect(unreachable).toEqual([]);
+});
+
+test('how far the log is committed is told by the next entries, or a moment later; at once to who waits for it', async () => {
+  const { received, address } = await receiver();
+  const clock = new FakeClock();
+  const { transport } = sender(address, clock);
+  await expect.poll(() => transport.connected(2)).toBe(true);
+  const notice = (commit: number) => message({ type: 'append', commit });
+  const told = () => received.flat().map(({ type, commit, entries }) => `${type} ${commit} ${entries.length}`);
+  transport.send([notice(1)]);
+  transport.send([message({ type: 'append', commit: 1, entries: [entry(2, 1)] })]);
+  transport.send([notice(2)]);
+  await expect.poll(told).toEqual(['append 1 1']);
+  await clock.advance(1);
+  transport.send([notice(3), message({ commit: 3 })]);
+  await transport.hurry(Promise.resolve());
+  transport.send([notice(4)]);
+  await expect.poll(told).toEqual(['append 1 1', 'append 2 0', 'append 3 0', 'heartbeat 3 0', 'append 4 0']);
 });
 
 test('messages for a peer that has not accepted the stream are dropped and reported, never lost in silence', async () => {

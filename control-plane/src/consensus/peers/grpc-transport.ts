@@ -16,6 +16,12 @@ const RENEWAL_SPREAD_MS = 2000;
 /** Bytes of entries after which a frame is closed: a frame must stay well below the size of a gRPC message. */
 const FRAME_ENTRY_BYTES_MAX = 4 * 1024 * 1024;
 
+/**
+ * A message that only says how far the log is committed waits for as long: the next entries say that too, and whoever writes one
+ * change after another spares all members half of their messages.
+ */
+const COMMIT_NOTICE_MS = 1;
+
 export interface GrpcTransportDeps {
   readonly identity: PeerIdentity;
   readonly security: PeerSecurity;
@@ -32,6 +38,9 @@ export class GrpcTransport implements Transport {
   readonly #deps: GrpcTransportDeps;
   readonly #streams = new Map<NodeId, MessageStream>();
   readonly #queues = new Map<NodeId, Message[]>();
+  readonly #notices = new Map<NodeId, Message>();
+  #stopNotices: (() => void) | undefined;
+  #hurried = 0;
   #onUnreachable: (peer: NodeId) => void = () => {};
   #flushDue = false;
   readonly #stops: (() => void)[];
@@ -71,13 +80,27 @@ export class GrpcTransport implements Transport {
 
   send(messages: readonly Message[]): void {
     for (const message of messages) {
-      const queue = this.#queues.get(message.to);
-      if (queue === undefined) this.#queues.set(message.to, [message]);
-      else queue.push(message);
+      const notice = this.#notices.get(message.to);
+      this.#notices.delete(message.to);
+      // To Raft it is as if it was lost.
+      if (notice !== undefined && message.type !== 'append') this.#enqueue(notice);
+      const canWait = message.type === 'append' && message.entries.length === 0 && this.#hurried === 0;
+      if (canWait && notice === undefined) this.#hold(message);
+      else this.#enqueue(message);
     }
-    if (this.#flushDue) return;
-    this.#flushDue = true;
-    queueMicrotask(() => this.#flush());
+  }
+
+  /** For a change that another member waits to apply: that it is committed is told at once. */
+  async hurry<T>(change: Promise<T>): Promise<T> {
+    this.#hurried += 1;
+    try {
+      return await change;
+    } finally {
+      // The driver tells it a turn after it has applied it.
+      setImmediate(() => {
+        this.#hurried -= 1;
+      });
+    }
   }
 
   async sendSnapshot(message: Message, { content }: SnapshotData): Promise<void> {
@@ -88,8 +111,32 @@ export class GrpcTransport implements Transport {
 
   close(): void {
     for (const stop of this.#stops) stop();
+    this.#sendNotices();
     for (const stream of this.#streams.values()) stream.close();
     this.#queues.clear();
+  }
+
+  #hold(notice: Message): void {
+    this.#notices.set(notice.to, notice);
+    this.#stopNotices?.();
+    this.#stopNotices = this.#deps.clock.after(COMMIT_NOTICE_MS, () => this.#sendNotices());
+  }
+
+  #sendNotices(): void {
+    this.#stopNotices?.();
+    if (this.#notices.size === 0) return;
+    for (const notice of this.#notices.values()) this.#enqueue(notice);
+    this.#notices.clear();
+    this.#flush();
+  }
+
+  #enqueue(message: Message): void {
+    const queue = this.#queues.get(message.to);
+    if (queue === undefined) this.#queues.set(message.to, [message]);
+    else queue.push(message);
+    if (this.#flushDue) return;
+    this.#flushDue = true;
+    queueMicrotask(() => this.#flush());
   }
 
   /** A stream to every other member: to new ones it is begun, to removed or moved ones it is ended. */
