@@ -249,6 +249,7 @@ test('tasks measures the lane beside JetStream used plainly', OPTIONS, async (co
     'inflight1.p50_ms',
     'plain.per_second',
     'plain.inflight1.p50_ms',
+    'plain_stored.inflight1.p50_ms',
   ];
   expect([...found.keys()]).toEqual(names.map((name) => `tasks.replicas1.${name}`));
 });
@@ -262,7 +263,7 @@ test.skipIf(natsServerFile === undefined)(
       benchTaskGrowth(output, { ...numbers, counts: [100, 1_000], shards: [1, 2], shardTasks: 500 }),
     );
     const names = ['count100', 'count1000', 'shards1', 'shards2'].map((name) => `${name}.processor_us`);
-    const all = [...names, 'singles.per_second', 'command.per_second'];
+    const all = [...names, 'limit.per_second_to_none', 'singles.per_second', 'command.per_second'];
     expect([...found.keys()]).toEqual(all.map((name) => `tasks.${name}`));
   },
 );

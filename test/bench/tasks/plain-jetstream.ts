@@ -20,6 +20,13 @@ export async function openPlainQueue(url: string, replicas: number): Promise<Pla
     retention: RetentionPolicy.Workqueue,
     num_replicas: replicas,
   });
+  // For the comparison with workers whose results count only once they are stored, as Cell's do.
+  await manager.streams.add({
+    name: 'plain-results',
+    subjects: ['plain.stored.*'],
+    num_replicas: replicas,
+    republish: { src: 'plain.stored.*', dest: 'plain.result.{{wildcard(1)}}' },
+  });
   await manager.consumers.add(PLAIN_QUEUE, {
     durable_name: 'workers',
     ack_policy: AckPolicy.Explicit,

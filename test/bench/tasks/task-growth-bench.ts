@@ -2,11 +2,11 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { benchTask, defineTask, measureTasks, TaskClient } from '@cell/task';
+import { benchTask, connectQueue, defineTask, measureTasks, openQueue, setLimit, TaskClient } from '@cell/task';
 import { natsServerFile, startNatsServer } from '@cell/task/testing';
 import type { BenchOutput, Unit } from '../bench.ts';
-import { cpuSeconds } from '../process-usage.ts';
-import { rounded } from '../statistics.ts';
+import { cpuSeconds, residentMb } from '../process-usage.ts';
+import { percentile, rounded } from '../statistics.ts';
 import { endWorkers, startWorkers } from './tasks-bench.ts';
 
 interface Sizes {
@@ -35,6 +35,7 @@ const SIZES: Sizes = {
   commands: 2_000,
 };
 
+const LIMIT_ROUNDS = 5;
 const US_PER_S = 1_000_000;
 const CELLCTL = join(import.meta.dirname, '../../../bin/cellctl');
 
@@ -74,12 +75,19 @@ export async function benchTaskGrowth(output: BenchOutput, sizes: Sizes = SIZES)
     await run(queues, counts[0] ?? 1);
     for (const tasks of counts) {
       const { processorUs, perSecond } = await run([first], tasks);
-      measured(`count${tasks}.processor_us`, processorUs, 'µs', { perSecond });
+      // This process keeps the latency of each task, 16 bytes.
+      const [callerMb, serverMb, ...workersMb] = pids.map((pid) => Math.round(residentMb(pid)));
+      const memory = { callerMb, serverMb, workerMb: Math.max(...workersMb) };
+      measured(`count${tasks}.processor_us`, processorUs, 'µs', { perSecond, ...memory });
     }
     for (const count of shards) {
       const { processorUs, perSecond } = await run(queues.slice(0, count), Math.ceil(shardTasks / count));
       measured(`shards${count}.processor_us`, processorUs, 'µs', { perSecond });
     }
+    const limited = await measureLimit(server.url, first, 2 * Math.ceil(each / 2), async () => {
+      return (await run([first], Math.ceil(shardTasks / 2))).perSecond;
+    });
+    measured('limit.per_second_to_none', percentile(limited, 0.5), 'ratio', { all: limited });
     measured('singles.per_second', await measureSingles(client, first, sizes), '1/s');
     measured('command.per_second', await measureCommands(client, server.url, sizes), '1/s', { command: 'sha256sum' });
   } finally {
@@ -87,6 +95,21 @@ export async function benchTaskGrowth(output: BenchOutput, sizes: Sizes = SIZES)
     await endWorkers(children);
     await server.end();
   }
+}
+
+/** What counting costs: with a limit that lets all workers work, and without one, in turn. */
+async function measureLimit(url: string, name: string, limit: number, perSecond: () => Promise<number>) {
+  const connection = await connectQueue({ url }, 'bench');
+  const queue = await openQueue(connection, name);
+  const ratios: number[] = [];
+  for (let round = 0; round < LIMIT_ROUNDS; round += 1) {
+    await setLimit(queue, 'default', limit);
+    const limited = await perSecond();
+    await setLimit(queue, 'default', undefined);
+    ratios.push(rounded(limited / (await perSecond()), 2));
+  }
+  await connection.nats.close();
+  return ratios;
 }
 
 /** As many programs do that send one each. */

@@ -9,6 +9,7 @@ import { measureTasks, TaskClient } from '@cell/task';
 import { natsServerFile, startNatsServer } from '@cell/task/testing';
 import type { BenchOutput } from '../bench.ts';
 import { percentile, rounded } from '../statistics.ts';
+import { benchPeerQueues } from './peer-queues.ts';
 import { openPlainQueue, PLAIN_QUEUE } from './plain-jetstream.ts';
 
 interface Sizes {
@@ -22,6 +23,8 @@ interface Sizes {
   readonly singles: number;
   readonly plainTasks: number;
   readonly plainInFlight: number;
+  /** The folder of their scripts. */
+  readonly peers?: string | undefined;
 }
 
 const SIZES: Sizes = {
@@ -33,6 +36,7 @@ const SIZES: Sizes = {
   singles: 2_000,
   plainTasks: 20_000,
   plainInFlight: 1_000,
+  peers: process.env['PEERS'],
 };
 
 const PROCESSES = 2;
@@ -49,6 +53,7 @@ export async function benchTasks(output: BenchOutput, sizes: Sizes = SIZES): Pro
     return;
   }
   for (const replicas of sizes.replicas) await benchReplicas(output, sizes, replicas);
+  if (sizes.peers !== undefined) await benchPeerQueues(output, sizes.peers);
 }
 
 async function benchReplicas(output: BenchOutput, sizes: Sizes, replicas: number): Promise<void> {
@@ -97,8 +102,12 @@ async function benchReplicas(output: BenchOutput, sizes: Sizes, replicas: number
     output.measured({ name: name('plain.per_second'), value: plainPerSecond, unit: '1/s', config: plainConfig });
     const single = await plain.measure(singles, 1, inputBytes);
     output.measured({ name: name('plain.inflight1.p50_ms'), value: at(single.latenciesMs, 0.5), unit: 'ms', config });
-    await plain.close();
     await endWorkers(plainProcesses);
+    const storing = await startWorkers('storing', server.url, PLAIN_QUEUE, workers);
+    const stored = at((await plain.measure(singles, 1, inputBytes)).latenciesMs, 0.5);
+    output.measured({ name: name('plain_stored.inflight1.p50_ms'), value: stored, unit: 'ms', config });
+    await plain.close();
+    await endWorkers(storing);
   } finally {
     await server.end();
   }

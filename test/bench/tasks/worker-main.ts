@@ -1,4 +1,4 @@
-/** Half of the workers of a bench: `node worker-main.ts cell|plain URL QUEUE CONCURRENCY`. */
+/** Half of the workers of a bench: `node worker-main.ts cell|plain|storing URL QUEUE CONCURRENCY`. */
 import { hash } from 'node:crypto';
 import { benchTask, runWorker } from '@cell/task';
 import { jetstream } from '@nats-io/jetstream';
@@ -24,12 +24,18 @@ if (kind === 'cell') {
   process.on('disconnect', () => process.exit());
   // As the documentation of JetStream has it: one message for a task, and one for its result.
   const connection = await connect({ servers: url.split(',') });
-  const consumer = await jetstream(connection).consumers.get(queue, 'workers');
+  const client = jetstream(connection);
+  const consumer = await client.consumers.get(queue, 'workers');
   await consumer.consume({
     max_messages: PULLED_MAX,
     callback(message) {
-      connection.publish(`plain.result.${message.subject.split('.').at(-1)}`, hash('sha256', message.data));
-      message.ack();
+      const number = message.subject.split('.').at(-1);
+      const result = hash('sha256', message.data);
+      if (kind === 'storing') void client.publish(`plain.stored.${number}`, result).then(() => message.ack());
+      else {
+        connection.publish(`plain.result.${number}`, result);
+        message.ack();
+      }
     },
   });
   onReady();
