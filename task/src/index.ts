@@ -1,6 +1,6 @@
 /** Streams of small tasks for a pool of workers. */
 export { askWorkers, type TaskAtWork, tasksAtWork, type WorkerState } from './admin/ask-workers.ts';
-export { cancelCall, purgeQueue } from './admin/cancel-call.ts';
+export { CANCELLED, cancelCall, purgeQueue } from './admin/cancel-call.ts';
 export { type FailedTask, failedTasks, retryFailed } from './admin/failed-tasks.ts';
 export { leadQueue } from './admin/lead-queue.ts';
 export { doneBetween, type QueueFigures, queueFigures } from './admin/queue-figures.ts';

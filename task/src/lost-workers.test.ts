@@ -51,11 +51,12 @@ describe.skipIf(natsServerFile === undefined)('with a NATS server (scripts/fetch
     rmSync(folder, { recursive: true });
   });
 
-  async function start(timeoutMs?: number) {
+  async function start(timeoutMs?: number, concurrency = 1) {
     const worker = await startWorkerProcess({
       url: server.url,
       queue: QUEUE,
       log,
+      concurrency,
       ...(timeoutMs ? { timeoutMs } : {}),
     });
     workers.push(worker);
@@ -130,6 +131,20 @@ describe.skipIf(natsServerFile === undefined)('with a NATS server (scripts/fetch
     expect(failed[0]?.error?.message).toContain('Its worker fell silent while it worked on it');
     expect(await results).toHaveLength(12);
   });
+
+  test('nor is one given up that is done beside it, and comes back with it each time', async () => {
+    await setSilence(4);
+    const inputs = [
+      { value: 0, waitMs: 1_500, kills: true },
+      { value: 1, waitMs: 3_000 },
+    ];
+    let isOver = false;
+    const results = Array.fromAsync(client.stream(work, inputs, { isOrdered: true })).finally(() => {
+      isOver = true;
+    });
+    while (!isOver) await Promise.race([results, once(await start(undefined, 2), 'exit')]);
+    expect((await results).map(({ output }) => output)).toEqual([undefined, 1]);
+  }, 120_000);
 
   test('a handler that blocks its process for longer than workers may be silent keeps its task', async () => {
     await setSilence(4);

@@ -10,7 +10,7 @@ import type { ConnectionFacts, Guard, Issuer, MachineFaultOrder, PeerRequests, R
 import type { TrafficFeeds } from '../traffic/traffic-feeds.ts';
 import type { LogDeps } from './allocations/find-logs.ts';
 import type { ExecDeps } from './allocations/run-exec.ts';
-import type { MadeSecrets } from './identity/made-secrets.ts';
+import type { MadeSecrets, OtherQueue } from './identity/made-secrets.ts';
 import type { StateDeps } from './read-state.ts';
 
 export interface ServiceDeps extends StateDeps {
@@ -30,6 +30,8 @@ export interface ServiceDeps extends StateDeps {
   readonly issuer: Issuer;
   /** How long certificates live, in milliseconds; those of authorities excepted. */
   readonly certificateLifetimeMs: number;
+  /** Of tasks, if the settings name one. */
+  readonly otherQueue?: OtherQueue | undefined;
   /** Whether this member gets certificates for public hosts, when it leads. */
   readonly ordersCertificates: boolean;
   readonly artifacts: Pick<ArtifactKeeper, 'missing' | 'put' | 'add' | 'has' | 'read' | 'keep'>;

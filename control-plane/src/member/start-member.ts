@@ -275,16 +275,14 @@ function startDuties(
   }
   const madeSecrets = new MadeSecrets({ consensus, issuer: authority, clock });
   const { url, credentials_file: credentialsFile } = config.tasks;
+  const otherQueue = url === undefined ? undefined : { url, credentialsFile };
   const ownQueue = () => consensus.state.jobs.get(TASK_QUEUE.job);
   const tasks = new TaskKeeper({
     consensus,
     clock,
     log,
     hasQueues: () => url !== undefined || ownQueue()?.stopped === false,
-    address: () =>
-      url === undefined
-        ? madeSecrets.taskLogin(`member/${config.id}`, certificateLifetimeMs)
-        : { url, credentialsFile },
+    address: () => otherQueue ?? madeSecrets.taskLogin(`member/${config.id}`, certificateLifetimeMs),
     servers: () => (url === undefined ? (ownQueue()?.spec.count ?? 0) : 0),
   });
   started.onStop(() => tasks.stop());
@@ -315,6 +313,7 @@ function startDuties(
     vault: authority,
     issuer: authority,
     certificateLifetimeMs,
+    otherQueue,
     ordersCertificates: authorityUrl !== undefined,
     backups,
     artifacts,

@@ -135,7 +135,7 @@ export class TaskKeeper {
     looks.push(lookAt(figures, clock.monotonicMs(), looks.at(-1)));
     if (looks.length > LOOKS_MAX) looks.shift();
     const { count } = job.spec;
-    const wanted = withoutBusy(wantedCount(looks, count, scale), count, job.name, figures);
+    const wanted = Math.min(scale.max, withoutBusy(wantedCount(looks, count, scale), count, job.name, figures));
     const timeMs = clock.wallMs();
     if (wanted !== count) {
       log.info(

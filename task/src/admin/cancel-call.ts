@@ -6,7 +6,8 @@ import { REFERENCE_MARK } from '../queue/value-reference.ts';
 import { storeFirst } from '../worker/finish-batch.ts';
 import { type BatchState, batchState } from './batch-state.ts';
 
-const REASON = 'It was cancelled';
+/** What callers are told as the reason. */
+export const CANCELLED = 'It was cancelled';
 /** Each costs the servers a sync to their disks, which they do for several at once. */
 const TOGETHER = 64;
 
@@ -48,7 +49,7 @@ async function cancelBatches(
       // Without one it was done in the meantime.
       if (message === undefined || !states.includes(batchState(key, message, consumers))) return 0;
       const { firstPlace, places, inputs } = message.batch;
-      const failures = inputs.map((_, index) => ({ index, error: REASON }));
+      const failures = inputs.map((_, index) => ({ index, error: CANCELLED }));
       const outputs = inputs.map(() => new Uint8Array(0));
       const results = { firstPlace, places, outputs, failures, cancelled: true };
       if ((await storeFirst(queue, key, results, { signal })) !== undefined) return 0;

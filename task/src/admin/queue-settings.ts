@@ -1,8 +1,9 @@
 /** What people set for a queue: limits of namespaces, and how long results are kept. */
+import { renderSizeBytes } from '@cell/base';
 import { isApiError } from '../queue/api-error.ts';
 import { checkNamespace, limitEntry } from '../queue/limits.ts';
 import { setOwnLane } from '../queue/make-consumers.ts';
-import { NOT_FOUND, type Queue, queueError } from '../queue/open-queue.ts';
+import { NO_ROOM, NOT_FOUND, type Queue, queueError } from '../queue/open-queue.ts';
 import { patiently } from '../queue/patiently.ts';
 import { TaskError } from '../task-error.ts';
 
@@ -59,6 +60,11 @@ export async function keepResults(queue: Queue, { ageMs, bytes, count }: KeptRes
       if (!isApiError(error, NOT_FOUND)) throw error;
     });
   } catch (error) {
-    throw queueError(name, error);
+    if (!isApiError(error, NO_ROOM)) throw queueError(name, error);
+    const todo = 'choose less, or raise "max_file_store" in their configuration';
+    throw new TaskError(
+      'CELL_E_DISK_FULL',
+      `The NATS servers have no room for ${renderSizeBytes(bytes)} of results; ${todo}`,
+    );
   }
 }

@@ -6,6 +6,7 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { TaskProgressSchema, type TaskResults, TaskResultsSchema } from '@cell/proto';
 import type { Subscription } from '@nats-io/transport-node';
+import { askWorkers } from '../admin/ask-workers.ts';
 import { hasWorkers } from '../queue/consumer-states.ts';
 import { callFilter, type QueuedKey } from '../queue/lanes.ts';
 import { VALUE_BYTES_MAX } from '../queue/large-values.ts';
@@ -286,6 +287,8 @@ export class TaskCall {
   async #lookForWorkers(): Promise<void> {
     const { queue, onWait } = this.#options;
     if (onWait === undefined || (await hasWorkers(queue))) return;
+    // One may be between two batches just now.
+    if ((await askWorkers(queue)).length > 0) return;
     onWait(`no worker takes tasks of "${queue.name}"; "cellctl task work" starts one`);
   }
 

@@ -64,7 +64,7 @@ const NO_JETSTREAM = [10_039, 10_076];
 /** Made by somebody else in the meantime, of another size. */
 const EXISTS = [10_058];
 /** Of one server, of an account, and of a cluster. */
-const NO_ROOM = [10_047, 10_002, 10_005];
+export const NO_ROOM = [10_047, 10_002, 10_005];
 
 /** With `ifMissing` "refuse" a mistyped name is told, and makes no queue. */
 export async function openQueue(

@@ -53,9 +53,9 @@ export function readGiven(file: string): Buffer {
   }
 }
 
-/** What the control plane gives to those whom it lets in: URLs in the first line, perhaps the namespace, then PEM. */
+/** What the control plane gives to those whom it lets in: URLs in the first line, then the namespace and PEM, if any. */
 export function addressFromLogin(text: string): QueueAddress {
   const end = text.indexOf('\n');
   const [, namespace] = /^namespace: (\S+)/m.exec(text) ?? [];
-  return { url: text.slice(0, end), login: text.slice(end + 1), namespace };
+  return { url: text.slice(0, end), login: text.includes('-----BEGIN') ? text.slice(end + 1) : undefined, namespace };
 }

@@ -1,6 +1,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { backoffMs } from '@cell/base';
 import { isApiError } from './api-error.ts';
+import { isPassing } from './patiently.ts';
 
 /** "Maximum messages per subject", "maximum messages", "maximum bytes": one code for what a stream refuses by its limits. */
 export const STORE_REFUSED = 10_077;
@@ -38,5 +39,9 @@ function reasonOf(error: unknown): string {
   if (isApiError(error, [STORE_REFUSED])) return 'the queue is full';
   const { name, message } = error as Error;
   // A server whose disk is full gives no answer.
-  return name === 'TimeoutError' ? 'the servers do not confirm it; their logs say why, such as a full disk' : message;
+  if (name === 'TimeoutError')
+    return 'the servers do not confirm it; if that lasts their logs say why, such as a full disk';
+  // So the client calls it when nobody listens for a stream.
+  const hasNoLeader = name === 'JetStreamNotEnabled' || isPassing(error);
+  return hasNoLeader ? 'no server leads the queue just now' : message;
 }

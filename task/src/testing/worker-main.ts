@@ -15,7 +15,7 @@ export interface TestWork {
   readonly waitMs?: number;
   /** Fails that often first. */
   readonly failures?: number;
-  /** Ends the process that tries it. */
+  /** Then ends the process that tries it. */
   readonly kills?: boolean;
 }
 
@@ -26,11 +26,11 @@ const work = defineTask<TestWork, number>({
   timeoutMs: Number(timeoutMs),
   async handler({ value, blockMs = 0, waitMs = 0, failures = 0, kills = false }, context) {
     appendFileSync(log, `${value}\n`);
-    if (kills) process.kill(process.pid, 'SIGKILL');
     if (context.failures < failures) throw new Error(`Failure ${context.failures + 1} of ${failures}`);
     const end = performance.now() + blockMs;
     while (performance.now() < end);
     if (waitMs > 0) await setTimeout(waitMs);
+    if (kills) process.kill(process.pid, 'SIGKILL');
     return value;
   },
 });

@@ -20,7 +20,7 @@ import { storedResult } from '../queue/stored-results.ts';
 import { type SendOptions, untilStored } from '../queue/until-stored.ts';
 import { REFERENCE_MARK } from '../queue/value-reference.ts';
 import { TaskError } from '../task-error.ts';
-import { type HeldBatch, NOTHING } from './held-batch.ts';
+import { FELL_SILENT, type HeldBatch, NOTHING } from './held-batch.ts';
 
 const EXISTS = 10_071;
 const NO_ROOM: readonly string[] = ['CELL_E_LIMIT', 'CELL_E_DISK_FULL'];
@@ -136,7 +136,7 @@ function isSame(one: Uint8Array, two: Uint8Array): boolean {
 async function sendRemainder(
   queue: Queue,
   batch: HeldBatch,
-  { indexes, failures, notBefore }: TaskRemainder,
+  { indexes, failures, notBefore, reason }: TaskRemainder,
   options: SendOptions,
 ): Promise<void> {
   const { key, inputs, largeOutputs, namespace } = batch;
@@ -149,6 +149,7 @@ async function sendRemainder(
       : { when: 'again' as const, lane: key.lane };
   const child = { call: key.call, ...place, ...stand };
   const left = indexes.map((index) => inputs[index]).filter((input) => input !== undefined);
-  const content = { firstPlace, places, inputs: left, failures, notBefore, largeOutputs, namespace };
+  const suspect = reason === FELL_SILENT || (batch.isSuspect && failures === batch.failuresBefore);
+  const content = { firstPlace, places, inputs: left, failures, notBefore, largeOutputs, namespace, suspect };
   await sendBatch(queue, child, content, options);
 }

@@ -12,6 +12,7 @@ import { VALUE_BYTES_MAX } from '../queue/large-values.ts';
 import type { Delivery } from './pull-channel.ts';
 
 export const NOTHING = new Uint8Array(0);
+export const FELL_SILENT = 'Its worker fell silent while it worked on it';
 const OUTPUT_REST_BYTES = 16;
 const REASON_LENGTH_MAX = 1_000;
 /** In a message a character takes up to 3, and there is a little around each reason. */
@@ -40,6 +41,8 @@ export class HeldBatch {
   /** Nobody needs to see its failures among those that can be sent again. */
   isCancelled = false;
   readonly namespace: string;
+  /** It may be what ended the last worker that had it. */
+  readonly isSuspect: boolean;
   /** Its tasks are done one after another, since it takes one place of a limit. */
   isSerial = false;
   readonly #bytesMax: number;
@@ -58,6 +61,7 @@ export class HeldBatch {
     this.places = batch.places;
     this.failuresBefore = batch.failures;
     this.largeOutputs = batch.largeOutputs;
+    this.isSuspect = batch.suspect;
     this.namespace = batch.namespace;
     this.outputs = batch.inputs.map(() => NOTHING);
     this.left = batch.inputs.length;

@@ -12,7 +12,7 @@ import type { SendOptions } from '../queue/until-stored.ts';
 import { parseReference, type ValueReference } from '../queue/value-reference.ts';
 import { type Bringer, bringHeld } from './bring-held.ts';
 import { finishBatch, settle } from './finish-batch.ts';
-import { HeldBatch } from './held-batch.ts';
+import { FELL_SILENT, HeldBatch } from './held-batch.ts';
 import { type Puller, pullBatches } from './pull-batches.ts';
 import type { Delivery } from './pull-channel.ts';
 import type { SignsOfLife } from './signs-of-life.ts';
@@ -35,6 +35,7 @@ const RETRY = { minMs: 1_000, maxMs: 300_000, random: Math.random };
 const TIMEOUT_GRACE_MS = 10_000;
 /** Batches whose results wait for the disks of the servers. */
 const UNSTORED_MAX = 32;
+const PUT_OFF_MS = 5_000;
 const STOP_CHECK_MS = 20;
 /** Without any task done, while others wait here. */
 const STUCK_MS = 500;
@@ -130,7 +131,20 @@ export class QueueWorker {
     if (delivery.deliveries > 1) this.#end(held, () => this.#takeOver(held));
     else if (!held.isSerial && queue.limits.laneOf(held.namespace) !== undefined) this.#move(held);
     else if (this.#isStopping || this.#meter.isFull(this.#places)) this.#handBack(held, [...held.inputs.keys()]);
+    else if (this.#meetsSuspect(held)) this.#putOff(held);
     else this.#places.add(held);
+  }
+
+  /** Tasks that were lost with the same worker come back together. So that one does not end the others too, last tries are apart. */
+  #meetsSuspect(batch: HeldBatch): boolean {
+    const isLastTry = (each: HeldBatch) =>
+      each.isSuspect && each.failuresBefore + 1 >= this.#options.definition.attempts;
+    return isLastTry(batch) && this.#held.keys().some((each) => each !== batch && each.left > 0 && isLastTry(each));
+  }
+
+  #putOff(batch: HeldBatch): void {
+    batch.handOn([...batch.inputs.keys()], batch.failuresBefore, FELL_SILENT, PUT_OFF_MS);
+    this.#end(batch, () => this.#store(batch));
   }
 
   /** Tasks are expected to take as long as the last ones: what came after one that takes longer goes to others. */
@@ -164,7 +178,7 @@ export class QueueWorker {
       return;
     }
     const count = batch.inputs.length;
-    if (count === 1) this.#failed(batch, 0, 'Its worker fell silent while it worked on it');
+    if (count === 1) this.#failed(batch, 0, FELL_SILENT);
     else {
       // One of them may end each worker that tries it. In smaller batches it takes fewer others along.
       for (const part of partsOf([...batch.inputs.keys()])) {

@@ -2,8 +2,7 @@ import { CliError } from '../../cli-error.ts';
 import { defineCommand } from '../../command-line/command-spec.ts';
 import { outputFlagSpecs } from '../../command-line/global-flags.ts';
 import { type Column, renderTable } from '../../output/table.ts';
-import { countOf } from '../../output/units.ts';
-import { queueAddress, queueFlagSpecs, taskLane, withConnection } from './open-queue.ts';
+import { openToSet, queueAddress, queueFlagSpecs, taskLane, withConnection } from './open-queue.ts';
 
 const LIMIT_MAX = 100_000;
 const COLUMNS: readonly Column[] = [
@@ -37,25 +36,25 @@ export const taskLimit = defineCommand({
   async run(input) {
     const { flags, print, note } = input;
     const { QUEUE, COUNT } = input.arguments;
-    const { DEFAULT_NAMESPACE, openQueue, queueStatus, setLimit } = await taskLane();
+    const { DEFAULT_NAMESPACE, queueStatus, setLimit } = await taskLane();
     const limit = COUNT === undefined ? undefined : parseLimit(COUNT);
     const address = await queueAddress(input, flags['queue-url']);
     const namespace = flags.namespace ?? address.namespace ?? DEFAULT_NAMESPACE;
     await withConnection(input, address, async (connection) => {
-      // A limit may have to be there before the first task.
-      const queue = await openQueue(connection, QUEUE, limit === undefined ? 'refuse' : 'make');
-      if (COUNT !== undefined) {
-        await setLimit(queue, namespace, limit);
-        const what = limit === undefined ? 'has no limit' : `has up to ${countOf(limit, 'task')} at a time`;
-        await note(`The namespace "${namespace}" ${what} in the queue "${QUEUE}"`);
-        return;
+      const queue = await openToSet(connection, QUEUE, limit === undefined, note);
+      if (COUNT === 'none' && queue.limits.laneOf(namespace) === undefined) {
+        await note(`The namespace "${namespace}" had no limit`);
       }
-      const { limits } = await queueStatus(queue);
+      if (COUNT !== undefined) await setLimit(queue, namespace, limit);
+      const { limits: all } = await queueStatus(queue);
+      // After a change all are shown, so that a mistyped name stands beside the right one.
+      const only = COUNT === undefined ? flags.namespace : undefined;
+      const limits = all.filter((each) => only === undefined || each.namespace === only);
+      const none = only === undefined ? 'No namespace has a limit' : `The namespace "${only}" has no limit`;
       const rows = limits.map((each) => [each.namespace, ...[each.limit, each.running, each.waiting].map(String)]);
       await print({
         plain: () => ({ limits }),
-        text: (style) =>
-          rows.length === 0 ? `No namespace has a limit in the queue "${QUEUE}"\n` : renderTable(COLUMNS, rows, style),
+        text: (style) => (rows.length === 0 ? `${none} in the queue "${QUEUE}"\n` : renderTable(COLUMNS, rows, style)),
       });
     });
   },

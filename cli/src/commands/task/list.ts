@@ -12,15 +12,18 @@ const COLUMNS: readonly Column[] = [
   { title: 'WAITING', align: 'right' },
   { title: 'RUNNING', align: 'right' },
   { title: 'TO RETRY', align: 'right' },
+  { title: 'DELAYED', align: 'right' },
   { title: 'OLDEST', align: 'right' },
   { title: 'GIVEN UP', align: 'right' },
-  { title: 'IDLE WORKERS', align: 'right' },
+  { title: 'IDLE', align: 'right' },
 ];
 
 export const taskList = defineCommand({
   path: ['task', 'list'],
   summary: 'the queues of tasks, and what is in them',
-  description: ['TO RETRY: they failed, and are tried again later. IDLE WORKERS ask for tasks and get none.'],
+  description: [
+    'TO RETRY: they failed, and are tried again later. DELAYED: they wait for their time. IDLE: workers that ask for tasks and get none.',
+  ],
   arguments: {},
   flags: { ...outputFlagSpecs, watch: { kind: 'switch', short: 'w', summary: 'again and again' }, ...queueFlagSpecs },
   examples: [{ command: 'cellctl task list --watch', what: 'While workers are at it' }],
@@ -45,11 +48,12 @@ function toPlain({ oldestAtMs, ...status }: QueueStatus) {
 }
 
 function render(queues: readonly QueueStatus[], style: Style): string {
-  const rows = queues.map(({ name, waiting, running, toRetry, oldestAtMs, failed, idleWorkers }) => [
+  const rows = queues.map(({ name, waiting, running, toRetry, delayed, oldestAtMs, failed, idleWorkers }) => [
     name,
     String(waiting),
     String(running),
     String(toRetry),
+    String(delayed),
     oldestAtMs === undefined ? '-' : shortDuration(style.nowMs - oldestAtMs),
     String(failed),
     String(idleWorkers),

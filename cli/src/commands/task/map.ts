@@ -19,6 +19,7 @@ export const taskMap = defineCommand({
     'Lines are sent as fast as workers do them, and results come in the order of the lines; a task that was given up leaves ' +
       'an empty one. With "--id" the same command goes on where it was: nothing that is done or queued is done again, for ' +
       'as long as results are kept ("cellctl task keep").',
+    'After Ctrl-C the tasks that were sent go on if there is an id; otherwise they are taken out of the queue.',
   ],
   arguments: {
     QUEUE: { summary: 'the name of the tasks' },
@@ -37,7 +38,7 @@ export const taskMap = defineCommand({
   ],
   exitCodes: { 2: 'tasks were given up' },
   async run({ arguments: { QUEUE, FILE }, flags, world, client, note }) {
-    const { defineTask, TaskClient } = await taskLane();
+    const { CANCELLED, defineTask, TaskClient } = await taskLane();
     const tasks = await TaskClient.connect(await queueAddress({ world, client }, flags['queue-url']));
     const progress = new Progress(world);
     const lines = new ResultLines(world, flags.json);
@@ -45,6 +46,7 @@ export const taskMap = defineCommand({
     let sent = 0;
     let done = 0;
     let failed = 0;
+    let cancelled = 0;
     const show = (news: readonly string[] = []) => {
       const perSecond = Math.round((done * MS_PER_S) / Math.max(1, world.clock.monotonicMs() - begunMs));
       const ends = failed === 0 ? '' : `, ${failed} given up`;
@@ -73,6 +75,7 @@ export const taskMap = defineCommand({
         else {
           await lines.add(undefined);
           failed += 1;
+          if (result.error.reason === CANCELLED) cancelled += 1;
           if (failed <= REASONS_MAX) await show([`Line ${result.place + 1}: ${result.error.reason}`]);
         }
       }
@@ -83,7 +86,11 @@ export const taskMap = defineCommand({
       await tasks.close();
     }
     if (failed === 0) return 0;
-    await note(`${countOf(failed, 'task')} of ${done} were given up: "cellctl task retry ${QUEUE}" sends them again`);
+    const of = `of ${countOf(done, 'task')}`;
+    if (cancelled > 0) await note(`Cancelled: ${cancelled} ${of}; only a call with another id does them`);
+    if (failed > cancelled) {
+      await note(`Given up: ${failed - cancelled} ${of}; "cellctl task retry ${QUEUE}" sends them again`);
+    }
     return 2;
   },
 });

@@ -27,7 +27,8 @@ export async function queueAddress({ world, client }: Asker, url: string | undef
   const { queueAddressFrom, addressFromLogin } = await taskLane();
   const address = queueAddressFrom(world.environment);
   if (url !== undefined) return { ...address, url };
-  if (address.login !== undefined || (world.environment['NATS_URL'] ?? '') !== '') return address;
+  if ((address.login ?? address.namespace) !== undefined || (world.environment['NATS_URL'] ?? '') !== '')
+    return address;
   const login = await fleetLogin(client, world.signal);
   return login === undefined ? address : addressFromLogin(login);
 }
@@ -68,4 +69,18 @@ export async function withQueue<T>(
 ): Promise<T> {
   const { openQueue } = await taskLane();
   return withConnection(asker, url, async (connection) => work(await openQueue(connection, name, 'refuse')));
+}
+
+/** Settings may have to be there before the first task; that a queue is made for them is said, since its name may be mistyped. */
+export async function openToSet(
+  connection: QueueConnection,
+  name: string,
+  mustBeThere: boolean,
+  note: (text: string) => Promise<void>,
+): Promise<Queue> {
+  const { openQueue, queueNamesAt } = await taskLane();
+  const isNew = !(mustBeThere || (await queueNamesAt(connection)).includes(name));
+  const queue = await openQueue(connection, name, mustBeThere ? 'refuse' : 'make');
+  if (isNew) await note(`Made the queue "${name}", which was not there`);
+  return queue;
 }

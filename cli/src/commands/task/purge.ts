@@ -8,7 +8,7 @@ export const taskPurge = defineCommand({
   path: ['task', 'purge'],
   summary: 'take all that waits out of a queue',
   description: [
-    'Also what failed and was to be tried again. Whoever waits for it is told that it was cancelled. What workers are at goes on, ' +
+    'Also what waits for its time, or for another try. Whoever waits for it is told that it was cancelled. What workers are at goes on, ' +
       'and what was given up or is done stays.',
   ],
   arguments: { QUEUE: { summary: 'the name of the tasks' } },
@@ -17,9 +17,9 @@ export const taskPurge = defineCommand({
   async run({ arguments: { QUEUE }, flags, world, client, note }) {
     const { purgeQueue, queueStatus } = await taskLane();
     const count = await withQueue({ world, client }, flags['queue-url'], QUEUE, async (queue) => {
-      const { waiting, toRetry } = await queueStatus(queue);
-      if (waiting + toRetry === 0) return 0;
-      const content = countOf(waiting + toRetry, 'task');
+      const { waiting, toRetry, delayed } = await queueStatus(queue);
+      if (waiting + toRetry + delayed === 0) return 0;
+      const content = countOf(waiting + toRetry + delayed, 'task');
       if (!flags.yes) await ask(world, `Take ${content} out of the queue "${QUEUE}"?`, `cancel ${content}`);
       const progress = new Progress(world);
       try {

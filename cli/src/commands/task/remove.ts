@@ -17,12 +17,12 @@ export const taskRemove = defineCommand({
   async run({ arguments: { QUEUE }, flags, world, client, note }) {
     const { queueStatus, removeQueue } = await taskLane();
     await withQueue({ world, client }, flags['queue-url'], QUEUE, async (queue) => {
-      const { waiting, begun, failed, idleWorkers } = await queueStatus(queue);
+      const { waiting, begun, delayed, failed, idleWorkers } = await queueStatus(queue);
       if (idleWorkers > 0) {
         const message = `Nothing was deleted: ${countOf(idleWorkers, 'worker')} would make the queue "${QUEUE}" again; stop them first`;
         throw new CliError('CELL_E_CONFLICT', message);
       }
-      const content = `${countOf(waiting + begun, 'task')} to be done, and ${failed} given up`;
+      const content = `${countOf(waiting + begun + delayed, 'task')} to be done, and ${failed} given up`;
       if (!flags.yes) await ask(world, `Delete the queue "${QUEUE}" with ${content}?`, `delete ${content}`);
       await removeQueue(queue);
     });

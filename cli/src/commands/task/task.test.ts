@@ -72,6 +72,16 @@ describe.skipIf(natsServerFile === undefined)('with a NATS server (scripts/fetch
     expect((await run(['purge', 'wrong'])).errors).toBe('Nothing waits in the queue "wrong"\n');
   });
 
+  test('delayed tasks are counted and taken out as well, and who waits for cancelled ones is not sent to "retry"', async () => {
+    await run(['submit', 'gone', 'x', '--delay', '1h']);
+    expect((await run(['list'])).output).toMatch(/\ngone +0 +0 +0 +1 /);
+    expect((await run(['purge', 'gone', '--yes'])).errors).toBe('1 task cancelled\n');
+    const mapped = run(['map', 'gone', '-', '--id', 'two'], 'a\nb\n');
+    await expect.poll(async () => (await run(['list'])).output).toMatch(/\ngone +2 /);
+    await run(['purge', 'gone', '--yes']);
+    expect((await mapped).errors).toMatch(/\nCancelled: 2 of 2 tasks; only a call with another id does them\n$/);
+  });
+
   test('what a task waits for is told: its time, or others', async () => {
     await run(['submit', 'turns', 'x', '--id', 'later', '--delay', '2h']);
     expect((await run(['why', 'turns', 'later/0'])).output).toMatch(/^It waits for its time, in \d+[hd]\n$/);
@@ -87,8 +97,10 @@ describe.skipIf(natsServerFile === undefined)('with a NATS server (scripts/fetch
   });
 
   test('a limit is set before the first task, shown with who waits, and lifted', async () => {
-    const said = 'The namespace "shop" has up to 1 task at a time in the queue "few"\n';
-    expect((await run(['limit', 'few', '1', '--namespace', 'shop'])).errors).toBe(said);
+    const { errors, output } = await run(['limit', 'few', '1', '--namespace', 'shop']);
+    expect(errors).toBe('Made the queue "few", which was not there\n');
+    expect(output).toMatch(/\nshop +1 +0 +0\n$/);
+    expect((await run(['limit', 'few', 'none', '--namespace', 'shpo'])).errors).toContain('"shpo" had no limit');
     const over = new AbortController();
     const working = run(['work', 'few', '--concurrency', '4', '--', 'sleep', '4'], undefined, over.signal);
     for (const id of ['one', 'two']) await run(['submit', 'few', 'x', '--id', id, '--namespace', 'shop']);
@@ -102,10 +114,11 @@ describe.skipIf(natsServerFile === undefined)('with a NATS server (scripts/fetch
   });
 
   test('results are kept for as long as people say', async () => {
-    const kept = await run(['keep', 'copy', '--results', '5m', '--size', '64MiB']);
-    expect(kept.output).toBe('Results are kept for 5m, up to 64.0 MiB and 500000 batches\n');
+    const kept = await run(['keep', 'copy', '--results', '30d', '--size', '64MiB']);
+    expect(kept.output).toBe('Results are kept for 30d, up to 64.0 MiB and 500000 batches\n');
     expect((await run(['keep', 'copy'])).output).toBe(kept.output);
-    expect((await run(['keep', 'copy', '--size', '900TiB'])).errors).toContain('have no room');
+    expect((await run(['keep', 'copy', '--size', '900TiB'])).errors).toContain('no room for 900.0 TiB of results');
+    expect((await run(['keep', 'copy', '--size', '4GB'])).errors).toContain('with MiB, GiB or TiB');
   });
 
   test('what a program says while it works is shown to who asks', async () => {

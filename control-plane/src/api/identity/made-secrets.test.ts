@@ -61,6 +61,21 @@ test('an instance has the same certificate until half of its life', async () => 
   expect(new X509Certificate(again()).validToDate.getTime()).toBe(clock.wallMs() + 30 * DAY_MS);
 });
 
+test("a job is told of a queue that is not the fleet's own, but never how members log in there", async () => {
+  certificateAt('10.0.0.1');
+  const [row] = consensus.state.allocations.values();
+  const issuer = await machine.open();
+  const login = (url: string, credentialsFile?: string) =>
+    new MadeSecrets({ consensus, issuer, clock, otherQueue: { url, credentialsFile } }).valueFor(
+      'cell:tasks',
+      row!,
+      spec,
+    );
+  expect(String(login('nats://queue:4222'))).toBe('nats://queue:4222\nnamespace: default\n');
+  expect(() => login('nats://me:secret@queue:4222')).toThrow('wants credentials');
+  expect(() => login('nats://queue:4222', '/etc/cell/nats.creds')).toThrow('wants credentials');
+});
+
 test('who is let into a queue that is not there is told how to start one', () => {
   expect(() => secrets.taskLogin('token/ci', DAY_MS)).toThrow(/no queue of tasks.*"cellctl task queue start"/);
 });

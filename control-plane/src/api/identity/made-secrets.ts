@@ -6,10 +6,17 @@ import type { AllocationRow } from '../../model/entities.ts';
 import type { Consensus, Issuer } from '../../ports.ts';
 import { endpointsOf, placedInstances } from '../../state/endpoints.ts';
 
+export interface OtherQueue {
+  readonly url: string;
+  readonly credentialsFile: string | undefined;
+}
+
 export interface MadeSecretsDeps {
   readonly consensus: Pick<Consensus, 'state'>;
   readonly issuer: Pick<Issuer, 'issueWithKey' | 'trust'>;
   readonly clock: Clock;
+  /** Of a queue that is not the fleet's own, as the settings have it. */
+  readonly otherQueue?: OtherQueue | undefined;
 }
 
 /** What runs keeps what it got at its start, so this is long; what stands in a file of a job is renewed at half of it. */
@@ -37,13 +44,14 @@ export class MadeSecrets {
 
   /** For an instance of a job. Throws `CELL_E_NOT_FOUND` for access to a queue that is not there, `CELL_E_CONFLICT` if it is stopped. */
   valueFor(name: MadeSecret, row: AllocationRow, spec: Pick<JobSpec, 'name' | 'namespace'>): Uint8Array {
-    const { issuer } = this.#deps;
+    const { issuer, otherQueue } = this.#deps;
     switch (name) {
       case 'cell:authority':
         return Buffer.from(issuer.trust.join(''));
       case 'cell:certificate':
         return Buffer.from(this.#keep(`${row.id} certificate`, () => this.#certificate(row, spec.name)));
       case 'cell:tasks': {
+        if (otherQueue !== undefined) return Buffer.from(otherLogin(otherQueue, spec.namespace));
         const who = `${spec.namespace}/${spec.name}/${row.instance}`;
         const login = this.#keep(`${row.id} tasks`, () => this.#taskLogin(who, LIFETIME_MS));
         return Buffer.from(this.#withServers(login, spec.namespace));
@@ -104,4 +112,11 @@ export class MadeSecrets {
     this.#kept.set(key, { text, trust, renewAtMs: clock.wallMs() + LIFETIME_MS / 2 });
     return text;
   }
+}
+
+/** What members log in with is not for jobs. */
+function otherLogin({ url, credentialsFile }: OtherQueue, namespace: string): string {
+  if (credentialsFile === undefined && !url.includes('@')) return `${url}\nnamespace: ${namespace}\n`;
+  const message = `The queue of tasks is not the fleet's own, and wants credentials: give the job NATS_URL and its own, not "cell:tasks"`;
+  throw new CellError('CELL_E_CONFLICT', message);
 }
