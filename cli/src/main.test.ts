@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { type FakeHandlers, makeFakeCluster, startFakeControlPlane } from '@cell/sdk/testing';
 import { expect, test } from 'vitest';
 
-const MAIN = resolve(import.meta.dirname, 'main.ts');
+const MAIN = resolve(process.env['CELL_TEST_PROGRAMS'] ?? resolve(import.meta.dirname, '../..'), 'cli/src/main.ts');
 
 const cluster = makeFakeCluster();
 

@@ -8,7 +8,7 @@ import { type FakeControlPlane, makeFakeCluster, startFakeControlPlane } from '@
 import { expect, onTestFinished, type TestContext, test } from 'vitest';
 import { command, type ExecCall, exit } from './testing/fake-exec.ts';
 
-const MAIN = resolve(import.meta.dirname, 'main.ts');
+const MAIN = resolve(process.env['CELL_TEST_PROGRAMS'] ?? resolve(import.meta.dirname, '../..'), 'cli/src/main.ts');
 const CELLCTL = `${process.execPath} --disable-warning=ExperimentalWarning ${MAIN}`;
 /** A program that fails where nobody expects it, when it is told to. */
 const FAILING = encodeURIComponent('process.on("SIGUSR2", () => { throw new Error("boom") })');
