@@ -152,6 +152,7 @@ refused, and so is one to a folder that the job does not ask for. Other names ar
 | \`CELL_JOB_VERSION\` | version of the job that the instance runs |
 | \`CELL_ALLOCATION\` | id of the allocation |
 | \`CELL_INSTANCE\` | which of the job's instances it is, counted from 0 |
+| \`CELL_JOB_RUN\` | of a job with \`schedule\`, \`dispatch\` or \`after\`: the number of its run, as \`cellctl run list\` shows it. It stays when the run is tried again, also on another node |
 | \`CELL_NODE\` | name of the node |
 | \`CELL_ADDRESS\` | address at which the node's ports are reached, when the instance starts |
 | \`CELL_PORT_<NAME>\` | number of the port of that name, in upper case and with \`_\` for \`-\` |

@@ -9,11 +9,12 @@ export function helpCommand(commands: () => readonly CommandSpec[]): CommandSpec
     arguments: {
       NOUN: { summary: 'such as "job"', optional: true },
       VERB: { summary: 'such as "run"', optional: true },
+      MORE: { summary: 'the third word of a command that has one', optional: true },
     },
     flags: {},
     examples: [{ command: 'cellctl help job run', what: 'The same as "cellctl job run --help"' }],
-    async run({ arguments: { NOUN, VERB }, world }) {
-      const words = [NOUN, VERB].filter((word) => word !== undefined);
+    async run({ arguments: { NOUN, VERB, MORE }, world }) {
+      const words = [NOUN, VERB, MORE].filter((word) => word !== undefined);
       const found = findCommand(commands(), words);
       await world.output.write('command' in found ? commandHelp(found.command) : groupHelp(commands(), found.group));
     },

@@ -16,9 +16,6 @@ const clock = {
   sleep: (durationMs: number, signal: AbortSignal) => wait(durationMs, undefined, { signal }),
 };
 
-/** Of which each second takes a tenth. */
-const hasty = { ...clock, monotonicMs: () => 10 * performance.now() };
-
 describe.skipIf(natsServerFile === undefined)('with a NATS server (scripts/fetch-nats-server)', () => {
   let nats: NatsServer;
   beforeAll(async () => {
@@ -136,7 +133,9 @@ describe.skipIf(natsServerFile === undefined)('with a NATS server (scripts/fetch
     const look = async () =>
       NAMES.map((name, leads) => ({ name, node: name, run: '1', leads, isWhole: leads > 0 || looks++ === 0 }));
     const kill = () => Promise.reject(new Error('It was killed'));
-    const report = await drill(restart, { servers: { look, kill }, clock: hasty });
+    // Its patience runs out once it has seen that, and not while tasks are still getting under way.
+    const late = { ...clock, monotonicMs: () => performance.now() + (looks > 1 ? 60_000 : 0) };
+    const report = await drill(restart, { servers: { look, kill }, clock: late });
     expect(report).toMatchObject({
       verdict: 'not-valid',
       reasons: [expect.stringMatching(/^task-queue-0 is away or beh/)],

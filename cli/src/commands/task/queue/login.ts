@@ -12,8 +12,8 @@ export const taskQueueLogin = defineCommand({
   flags: {},
   examples: [
     {
-      command: '(umask 077; cellctl task queue login >tasks.pem) && CELL_TASKS=tasks.pem node report.ts',
-      what: 'A program on your own machine',
+      command: '(umask 077; cellctl task queue login >tasks.pem)',
+      what: 'Then: CELL_TASKS=tasks.pem node report.ts',
     },
   ],
   async run({ client, world }) {
