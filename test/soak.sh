@@ -26,7 +26,9 @@ part tasks env CELL_TEST_ROUNDS="$((minutes * 10))" vitest run --project unit ta
 part fleets env CELL_TEST_ROUNDS="$((minutes * 10))" vitest run --project pairs test/cluster/tasks/killed-daemons.cluster.test.ts
 part rollouts vitest run --project unit control-plane/src/plan/rollout-properties.test.ts
 part demos env CELL_DEMO_INTERRUPTIONS="$((minutes * 2))" vitest run --project pairs test/cluster/demo/demo.cluster.test.ts -t 'at any moment'
-part packages env CELL_TEST_COMPRESSION= vitest run --project pairs test/packages/packages.cluster.test.ts
+export CELL_TEST_SOAK=1
+part packages env CELL_TEST_COMPRESSION= vitest run --project pairs test/packages
+part benches vitest run --project pairs test/bench
 export CELL_TEST_RELEASES=25 CELL_TEST_REQUESTS=100000
 part gateways vitest run --reporter=verbose --project lab test/lab/fleet/gateway.lab.test.ts -t 'no request is lost|floats'
 

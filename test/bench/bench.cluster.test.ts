@@ -2,8 +2,9 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { llamaServerIsMissing } from '@cell/llm-gateway/testing';
 import { natsServerFile } from '@cell/task/testing';
-import { expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import { haproxyMissing } from '../cluster/harness/fleet-with-gateway.ts';
+import { leaveToSoak } from '../cluster/harness/soak.ts';
 import { benchAgents } from './agents/agents-bench.ts';
 import { benchPlacement } from './agents/placement-bench.ts';
 import { benchApi } from './api/api-bench.ts';
@@ -35,6 +36,12 @@ const TIMEOUT_MS = 180_000;
 /** A leader that loses its office under load ends a measurement; on a machine that is busy otherwise it may. */
 const ATTEMPTS_MORE = 2;
 const OPTIONS = { timeout: TIMEOUT_MS, retry: ATTEMPTS_MORE };
+
+/** Each of the others starts fleets of its own, for what the tests of the product have shown already. */
+const ALWAYS = /^(raft |a plan |an unknown name |files |tasks |what a task )/;
+beforeEach((context) => {
+  if (!ALWAYS.test(context.task.name)) leaveToSoak(context);
+});
 
 test('raft measures rates and latencies for each number in flight', OPTIONS, async () => {
   const sizes = { members: 3, inFlight: [1, 8], valueBytes: 256, warmUpMs: 50, rounds: 2, roundMs: 200 };

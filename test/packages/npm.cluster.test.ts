@@ -6,6 +6,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freePortRow } from '../cluster/harness/free-ports.ts';
+import { leaveToSoak } from '../cluster/harness/soak.ts';
 import { waitFor } from '../cluster/harness/wait-for.ts';
 
 const REPOSITORY = resolve(import.meta.dirname, '../..');
@@ -64,6 +65,7 @@ test('npm installs the programs from git, and a fleet of one runs a job', {
 });
 
 test('npm installs the programs from a folder too', { timeout: INSTALL_MS_MAX }, async (context) => {
+  leaveToSoak(context);
   if (!hasHistory) return context.skip('this is no clone');
   const prefix = join(folder, 'from a folder');
   await run('npm', ['install', '--global', '--prefix', prefix, REPOSITORY]);

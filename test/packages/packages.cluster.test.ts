@@ -14,6 +14,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { leaveToSoak } from '../cluster/harness/soak.ts';
 import { buildPackages, builtPackages, NATS_PACKAGES, repositoryFiles, whyNoTools } from './built-packages.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');
@@ -71,6 +72,7 @@ test('all packages are there, each below 60 MB', { timeout: BUILD_MS_MAX }, asyn
 test('built again in another folder, for other people, packages are the same to the byte', {
   timeout: BUILD_MS_MAX,
 }, async (context) => {
+  leaveToSoak(context);
   const reason = whyNoTools(BUILD_TOOLS);
   if (reason !== undefined) return context.skip(reason);
   const first = await packages();
