@@ -39,7 +39,13 @@ test('docs/applications.md names the ten examples of applications', () => {
   const page = readFileSync(join(root, 'docs/applications.md'), 'utf8');
   const named = [...page.matchAll(/^\| \[`(.*?)`\]\(\.\.\/examples\/\1\)/gm)].map(([, file]) => file);
   const others = ['counter.toml', 'front.toml', 'pi.toml', 'site.toml', 'transcode.toml', 'uptime.toml', 'web.toml'];
-  const ofTasks = ['task-bench.toml', 'tasks/hash.toml', 'tasks/nightly.toml', 'tasks/film/film.toml', 'tasks/classify/classify.toml'];
+  const ofTasks = [
+    'task-bench.toml',
+    'tasks/hash.toml',
+    'tasks/nightly.toml',
+    'tasks/film/film.toml',
+    'tasks/classify/classify.toml',
+  ];
   const ofTheirOwnPages = ['chat.toml', 'llm-gateway.toml', ...ofTasks];
   expect(new Set([...named, ...others, ...ofTheirOwnPages])).toStrictEqual(new Set(files));
 });

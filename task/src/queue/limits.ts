@@ -6,7 +6,6 @@
 import type { StreamConfig } from '@nats-io/jetstream';
 import { TaskError } from '../task-error.ts';
 import { type Lane, ownLane } from './lanes.ts';
-import type { Queue } from './open-queue.ts';
 
 export const DEFAULT_NAMESPACE = 'default';
 /** As the namespaces of jobs. */
@@ -14,8 +13,6 @@ const NAMESPACE = /^[a-z0-9][a-z0-9._-]{0,62}$/;
 const KEY = 'cell.limit.';
 /** Of a limit that was lifted: its lane stays, since a caller that has not heard of it yet may still send there. */
 const LIFTED = 'none';
-/** Servers tell of a change once, and that may get lost. */
-const READ_MS = 30_000;
 
 type Metadata = StreamConfig['metadata'];
 
@@ -56,24 +53,6 @@ export class Limits {
 /** What stands in the metadata for it. */
 export function limitEntry(namespace: string, limit: number | undefined): Record<string, string> {
   return { [`${KEY}${namespace}`]: String(limit ?? LIFTED) };
-}
-
-/** Keeps those of the queue up to date, until its connection is closed. */
-export function followLimits({ connection, server, manager, names, limits }: Queue): void {
-  let reading = Promise.resolve();
-  const read = () => {
-    // One after another: an earlier answer must not come last.
-    reading = reading
-      .then(async () => limits.learn((await manager.streams.info(names.taskStream)).config.metadata))
-      // It reads again soon.
-      .catch(() => {});
-  };
-  connection.subscribe(names.limits, { callback: read });
-  server.onReconnect(read);
-  const timer = setInterval(read, READ_MS).unref();
-  void connection.closed().then(() => clearInterval(timer));
-  // One may have been set since the queue was opened.
-  read();
 }
 
 export function checkNamespace(namespace: string): void {

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { setTimeout as wait } from 'node:timers/promises';
 import type { AnyTask } from '../define-task.ts';
 import { connectQueue } from '../queue/connect-queue.ts';
-import { followLimits } from '../queue/limits.ts';
+import { followLimits } from '../queue/follow-limits.ts';
 import { openQueue } from '../queue/open-queue.ts';
 import type { QueueAddress } from '../queue/queue-address.ts';
 import { TaskError } from '../task-error.ts';

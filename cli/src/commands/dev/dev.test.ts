@@ -9,7 +9,10 @@ import { connect } from '@cell/sdk';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { runAlone } from '../../testing/run-cellctl.ts';
 
-const MAIN = resolve(process.env['CELL_TEST_PROGRAMS'] ?? resolve(import.meta.dirname, '../../../..'), 'cli/src/main.ts');
+const MAIN = resolve(
+  process.env['CELL_TEST_PROGRAMS'] ?? resolve(import.meta.dirname, '../../../..'),
+  'cli/src/main.ts',
+);
 const PORTS = 4;
 
 let folder = '';

@@ -9,6 +9,7 @@ import { afterEach, expect, test } from 'vitest';
 import type { MemberAddress, PeerRequests } from '../../ports.ts';
 import { plainTransport } from '../../tls/testing/plain-transport.ts';
 import { fakePeerGuard } from '../testing/fake-peer-guard.ts';
+import { entry, message } from '../testing/raft-messages.ts';
 import { peerServerOptions } from './channel-options.ts';
 import { GrpcTransport } from './grpc-transport.ts';
 import { MemberDirectory } from './member-directory.ts';
@@ -21,30 +22,6 @@ const ends: (() => Promise<void> | void)[] = [];
 afterEach(async () => {
   for (const end of ends.splice(0).reverse()) await end();
 });
-
-function message(fields: Partial<Message>): Message {
-  return {
-    type: 'heartbeat',
-    to: 2,
-    from: 1,
-    term: 1,
-    logTerm: 0,
-    index: 0,
-    entries: [],
-    commit: 0,
-    vote: 0,
-    snapshot: undefined,
-    reject: false,
-    rejectHint: 0,
-    context: new Uint8Array(),
-    responses: [],
-    ...fields,
-  };
-}
-
-function entry(index: number, bytes: number) {
-  return { term: 1, index, type: 'normal', data: new Uint8Array(bytes) } as const;
-}
 
 function logger() {
   const lines: { msg: string; level: number }[] = [];
