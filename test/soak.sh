@@ -22,7 +22,7 @@ part nemesis npm run --silent nemesis -- --minutes "$minutes"
 export CELL_TEST_ROUNDS="$((minutes * 6))"
 part kills vitest run --project pairs test/cluster/agents/adoption.cluster.test.ts -t 'at random moments'
 part members vitest run --project pairs test/cluster/members/failover.cluster.test.ts -t 'again and again'
-part tasks env CELL_TEST_ROUNDS="$((minutes * 10))" vitest run --project unit task/src/kill-rounds.test.ts
+part tasks env CELL_TEST_ROUNDS="$((minutes * 10))" vitest run --project unit task/src/kill-rounds.test.ts task/src/cut-connections.test.ts
 part fleets env CELL_TEST_ROUNDS="$((minutes * 10))" vitest run --project pairs test/cluster/tasks/killed-daemons.cluster.test.ts
 part rollouts vitest run --project unit control-plane/src/plan/rollout-properties.test.ts
 part demos env CELL_DEMO_INTERRUPTIONS="$((minutes * 2))" vitest run --project pairs test/cluster/demo/demo.cluster.test.ts -t 'at any moment'

@@ -27,6 +27,10 @@ async function startWay(url: string) {
       all.push(...open);
       open = [];
     },
+    /** With a word: both sides know at once. */
+    close() {
+      for (const socket of open.splice(0)) socket.destroy();
+    },
     end() {
       for (const socket of [...all, ...open]) socket.destroy();
       way.close();
@@ -65,3 +69,27 @@ test.skipIf(natsServerFile === undefined)('a worker that was cut off keeps its t
   await Promise.all([worker, other]);
   await client.close();
 });
+
+const CLOSES = Number(process.env['CELL_TEST_ROUNDS'] ?? 10);
+
+test.skipIf(natsServerFile === undefined)(
+  `a worker whose connections are closed ${CLOSES} times takes tasks again each time`,
+  { timeout: CLOSES * 20_000 },
+  async () => {
+    const server = await startNatsServer();
+    onTestFinished(() => server.end());
+    const way = await startWay(server.url);
+    onTestFinished(() => way.end());
+    const end = new AbortController();
+    const task = defineTask({ name: 'closed', handler: (round: number) => round });
+    const worker = runWorker([task], { signal: end.signal, address: { url: way.url } });
+    const client = await TaskClient.connect({ url: server.url });
+    for (let round = 0; round < CLOSES; round += 1) {
+      expect(await (await client.submit(task, round)).result()).toBe(round);
+      way.close();
+    }
+    end.abort();
+    await worker;
+    await client.close();
+  },
+);
