@@ -220,7 +220,10 @@ comand = ["sleep"]
 memory = "12 potatoes"
 `;
   const file = jobFile('wrong', toml);
-  const before = await json<{ jobs: unknown[]; index: string }>('job', 'list', '--all');
+  // Not how their instances are: those of the test before may still be ending.
+  const specs = async () =>
+    (await json<{ jobs: { spec: unknown }[] }>('job', 'list', '--all')).jobs.map(({ spec }) => spec);
+  const before = await specs();
   for (const verb of ['plan', 'run']) {
     const { exitCode, output, errors } = await cellctl.run('job', verb, file);
     expect({ exitCode, output }).toEqual({ exitCode: verb === 'plan' ? 255 : 1, output: '' });
@@ -230,7 +233,7 @@ memory = "12 potatoes"
     );
     for (const said of ['"Web"', 'count', 'did you mean "command"', '"12 potatoes"']) expect(errors).toContain(said);
   }
-  expect((await json<{ jobs: unknown[] }>('job', 'list', '--all')).jobs).toEqual(before.jobs);
+  expect(await specs()).toEqual(before);
 });
 
 test.each([
