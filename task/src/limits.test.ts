@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, type TestContext, test } from 'v
 import { retryFailed } from './admin/failed-tasks.ts';
 import { keepResults, keptResults, setLimit } from './admin/queue-settings.ts';
 import { queueStatus } from './admin/queue-status.ts';
+import { removeQueue } from './admin/remove-queue.ts';
 import { taskState } from './admin/task-state.ts';
 import { TaskClient } from './calls/task-client.ts';
 import { defineTask } from './define-task.ts';
@@ -137,12 +138,25 @@ describe.skipIf(natsServerFile === undefined).concurrent('with a NATS server (sc
     expect(peaks['a']).toBeLessThanOrEqual(4);
   });
 
+  test('a caller that knew a limit sends nothing to its lane once the queue was made anew', async (context) => {
+    const { task, queue, client, work } = await setUp(context);
+    await setLimit(queue, 'a', 1);
+    await client.submit(task, ['a', 0], { namespace: 'a' });
+    await removeQueue(queue);
+    await openQueue(connection, task.name);
+    work(1);
+    expect(await (await client.submit(task, ['anew', 0], { namespace: 'a' })).result()).toBe('anew');
+  });
+
   test('what can be no namespace is refused, and so is a limit for one too many', async (context) => {
     const { task, queue, client } = await setUp(context);
     await expect(client.submit(task, ['', 0], { namespace: 'a.>' })).rejects.toThrow(
       'Cannot take "a.>" as a namespace',
     );
-    for (let count = 0; count < 20; count += 1) await setLimit(queue, `n${count}`, 1);
+    // At the same time, as scripts do it.
+    await Promise.all(Array.from({ length: 20 }, (_, count) => setLimit(queue, `n.${count}`, count + 1)));
+    expect((await queueStatus(queue)).limits).toHaveLength(20);
+    expect((await queueStatus(queue)).limits).toContainEqual({ namespace: 'n.7', limit: 8, running: 0, waiting: 0 });
     await expect(setLimit(queue, 'more', 1)).rejects.toThrow('20 namespaces have had a limit');
   });
 

@@ -1,7 +1,9 @@
 /** What people set for a queue: limits of namespaces, and how long results are kept. */
+import { isDeepStrictEqual } from 'node:util';
 import { renderSizeBytes } from '@cell/base';
 import { isApiError } from '../queue/api-error.ts';
-import { checkNamespace, limitEntry } from '../queue/limits.ts';
+import { consumerStates } from '../queue/consumer-states.ts';
+import { checkNamespace, limitEntries } from '../queue/limits.ts';
 import { setOwnLane } from '../queue/make-consumers.ts';
 import { NO_ROOM, NOT_FOUND, type Queue, queueError } from '../queue/open-queue.ts';
 import { patiently } from '../queue/patiently.ts';
@@ -17,6 +19,7 @@ export interface KeptResults {
 
 /** Workers ask each lane by itself. */
 const NAMESPACES_MAX = 20;
+const TRIES_MAX = 50;
 const NS_PER_MS = 1_000_000;
 
 /** How many of its tasks are done at a time, by all workers together; undefined lifts it. What is under way goes on. */
@@ -32,16 +35,27 @@ export async function setLimit(queue: Queue, namespace: string, limit: number | 
   try {
     // First the lane: nobody sends there before it is in the metadata.
     await patiently(() => setOwnLane(manager, names, namespace, limit));
-    const changed = await patiently(async () => {
-      const { metadata } = (await manager.streams.info(names.taskStream)).config;
-      return manager.streams.update(names.taskStream, { metadata: { ...metadata, ...limitEntry(namespace, limit) } });
-    });
-    limits.learn(changed.config.metadata);
+    limits.learn(await patiently(() => noteLimits(queue)));
     connection.publish(names.limits);
     await connection.flush();
   } catch (error) {
     throw queueError(name, error);
   }
+}
+
+/**
+ * Writes what the lanes have into the metadata, until both agree: that is written as a whole, and somebody else may be setting
+ * another limit just now.
+ */
+async function noteLimits(queue: Queue): Promise<Record<string, string>> {
+  const { manager, names } = queue;
+  for (let tries = 0; tries < TRIES_MAX; tries += 1) {
+    const { metadata = {} } = (await manager.streams.info(names.taskStream)).config;
+    const wanted = { ...metadata, ...limitEntries((await consumerStates(queue)).values()) };
+    if (isDeepStrictEqual(metadata, wanted)) return metadata;
+    await manager.streams.update(names.taskStream, { metadata: wanted });
+  }
+  throw new TaskError('CELL_E_CONFLICT', `Others keep changing the limits of the queue "${queue.name}"; try again`);
 }
 
 export async function keptResults({ manager, names }: Queue): Promise<KeptResults> {

@@ -87,6 +87,11 @@ export async function queueStatus(queue: Queue): Promise<QueueStatus> {
   const limits = [...known.all]
     .filter(([, limit]) => limit !== Infinity)
     .map(([namespace, limit]) => ({ namespace, limit, ...countAt(ownLane(namespace)) }));
+  // Each batch takes one place, and what is in those that workers have is not to be had.
+  const heldBack = (each: LimitStatus) => {
+    const batches = consumers.get(ownLane(each.namespace))?.num_pending ?? 0;
+    return each.waiting - Math.max(0, Math.min(each.waiting, batches, each.limit - each.running));
+  };
   const toRetry = countTasks(again, batchesAt(consumers, 'again'));
   return {
     name,
@@ -99,7 +104,7 @@ export async function queueStatus(queue: Queue): Promise<QueueStatus> {
     failed: countTasks(Object.keys(failed.state.subjects ?? {}).map(parseBatchKey), failed.state.messages),
     idleWorkers: idleWorkersAt(consumers),
     limits,
-    ready: waiting - sum(limits.map((each) => Math.max(0, each.waiting - Math.max(0, each.limit - each.running)))),
+    ready: waiting - sum(limits.map(heldBack)),
   };
 }
 

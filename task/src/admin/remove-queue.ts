@@ -6,11 +6,13 @@ import { patiently } from '../queue/patiently.ts';
 const NOT_FOUND = [10_059];
 
 /** With all that is in it. The one by which queues are listed goes last, so that it can be done again. */
-export async function removeQueue({ manager, names }: Queue): Promise<void> {
+export async function removeQueue({ connection, manager, names }: Queue): Promise<void> {
   const { largeStreams, failedStream, resultStream, taskStream } = names;
   for (const stream of [...Object.values(largeStreams), failedStream, resultStream, taskStream]) {
     await patiently(() => manager.streams.delete(stream)).catch((error: unknown) => {
       if (!isApiError(error, NOT_FOUND)) throw error;
     });
   }
+  connection.publish(names.limits);
+  await connection.flush();
 }

@@ -1,4 +1,5 @@
-import type { Queue } from './open-queue.ts';
+import { isApiError } from './api-error.ts';
+import { NOT_FOUND, type Queue } from './open-queue.ts';
 
 /** Servers tell of a change once, and that may get lost. */
 const READ_MS = 30_000;
@@ -10,8 +11,10 @@ export function followLimits({ connection, server, manager, names, limits }: Que
     // One after another: an earlier answer must not come last.
     reading = reading
       .then(async () => limits.learn((await manager.streams.info(names.taskStream)).config.metadata))
-      // It reads again soon.
-      .catch(() => {});
+      .catch((error: unknown) => {
+        // Its lanes went with the queue. After anything else it reads again soon.
+        if (isApiError(error, NOT_FOUND)) limits.learn({});
+      });
   };
   connection.subscribe(names.limits, { callback: read });
   server.onReconnect(read);

@@ -43,6 +43,11 @@ export function ownLane(namespace: string): Lane {
   return `limit-${namespace.replaceAll('.', '~')}`;
 }
 
+/** Undefined for a lane that all share. */
+export function namespaceOf(lane: string): string | undefined {
+  return /^limit-(.+)$/.exec(lane)?.[1]?.replaceAll('~', '.');
+}
+
 /** Of what has had its turn already, and is to be done by somebody else. */
 export function firstLane(lane: Lane): Lane {
   return `${priorityOf(lane)}-few`;

@@ -3,9 +3,9 @@
  * batches than that, and workers do the tasks of such a batch one after another. The limits stand in the metadata of the queue's
  * stream; who changes one tells all who follow them.
  */
-import type { StreamConfig } from '@nats-io/jetstream';
+import type { ConsumerInfo, StreamConfig } from '@nats-io/jetstream';
 import { TaskError } from '../task-error.ts';
-import { type Lane, ownLane } from './lanes.ts';
+import { type Lane, namespaceOf, ownLane } from './lanes.ts';
 
 export const DEFAULT_NAMESPACE = 'default';
 /** As the namespaces of jobs. */
@@ -50,9 +50,15 @@ export class Limits {
   }
 }
 
-/** What stands in the metadata for it. */
-export function limitEntry(namespace: string, limit: number | undefined): Record<string, string> {
-  return { [`${KEY}${namespace}`]: String(limit ?? LIFTED) };
+/** What stands in the metadata for the lanes among these. */
+export function limitEntries(consumers: Iterable<ConsumerInfo>): Record<string, string> {
+  const entries: Record<string, string> = {};
+  for (const { name, config } of consumers) {
+    const namespace = namespaceOf(name);
+    const { max_ack_pending: limit = 0 } = config;
+    if (namespace !== undefined) entries[`${KEY}${namespace}`] = limit > 0 ? String(limit) : LIFTED;
+  }
+  return entries;
 }
 
 export function checkNamespace(namespace: string): void {

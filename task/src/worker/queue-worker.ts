@@ -137,9 +137,10 @@ export class QueueWorker {
 
   /** Tasks that were lost with the same worker come back together. So that one does not end the others too, last tries are apart. */
   #meetsSuspect(batch: HeldBatch): boolean {
-    const isLastTry = (each: HeldBatch) =>
-      each.isSuspect && each.failuresBefore + 1 >= this.#options.definition.attempts;
-    return isLastTry(batch) && this.#held.keys().some((each) => each !== batch && each.left > 0 && isLastTry(each));
+    if (!batch.isSuspect) return false;
+    const isLastTry = (each: HeldBatch) => each.failuresBefore + 1 >= this.#options.definition.attempts;
+    const others = this.#held.keys().filter((each) => each !== batch && each.isSuspect && each.left > 0);
+    return others.some((each) => isLastTry(each) || isLastTry(batch));
   }
 
   #putOff(batch: HeldBatch): void {

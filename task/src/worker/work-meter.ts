@@ -42,7 +42,7 @@ export class WorkMeter {
 
   /** Tasks that may lie ready. Of those that take longer none should. */
   get #ahead(): number {
-    if (this.#taskMs === undefined) return 0;
+    if (this.#taskMs === undefined || this.#taskMs > BRIEF_MS) return 0;
     return Math.floor((this.#concurrency * AHEAD_MS) / Math.max(this.#taskMs, 0.001));
   }
 

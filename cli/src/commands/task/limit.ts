@@ -16,7 +16,7 @@ export const taskLimit = defineCommand({
   path: ['task', 'limit'],
   summary: 'how many tasks of a namespace are done at a time',
   description: [
-    'By all workers together, also for tasks that wait already; what is under way goes on. Such tasks are begun in the order in ' +
+    'By all workers together, also for tasks that wait already; what is under way goes on. Such tasks are begun roughly in the order in ' +
       'which they came, whatever their priority. Up to 20 namespaces of a queue can have a limit.',
   ],
   arguments: {
