@@ -56,6 +56,8 @@ async function expectCopyKeptOut(fleet: Fleet): Promise<void> {
   // What is written just now has another name in a moment.
   const filter = (path: string) => basename(path) !== 'lock' && !path.endsWith('.new');
   cpSync(original.dataFolder, copy.dataFolder, { recursive: true, filter });
+  // Its first one may have ended while the members were starting.
+  const sessionsBefore = await original.metric('cell_agent_sessions_total');
   copy.start();
   await waitFor(() => copy.output().includes('CELL_E_NODE_COPIED'), {
     what: 'the copy to be told',
@@ -63,7 +65,7 @@ async function expectCopyKeptOut(fleet: Fleet): Promise<void> {
   });
   await expectRefused(fleet, 'node-copied');
   expect(await isConnected(copy)).toBe(false);
-  expect(await original.metric('cell_agent_sessions_total')).toBe(1);
+  expect(await original.metric('cell_agent_sessions_total')).toBe(sessionsBefore);
   const { nodes } = await fleet.operators().nodes.listNodes({});
   expect(nodes.map(({ name }) => name)).toEqual(['node-1', 'node-2']);
   await copy.kill();
