@@ -83,7 +83,7 @@ describe.concurrent('a service', () => {
     const handler = callHttp(`http://127.0.0.1:${port}`, { ...options, onProblem: (text) => problems.push(text) });
     const output = handler('text', context());
     await expect.poll(() => problems).toEqual([expect.stringContaining('ECONNREFUSED')]);
-    holder.resetAndDestroy();
+    await once(holder.resetAndDestroy(), 'close');
     const { end } = await serve((request, response) => void request.pipe(response), port);
     expect(await output).toBe('text');
     end();

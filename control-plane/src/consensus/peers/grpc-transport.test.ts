@@ -97,8 +97,10 @@ test('how far the log is committed is told by the next entries, or a moment late
   const told = () => received.flat().map(({ type, commit, entries }) => `${type} ${commit} ${entries.length}`);
   transport.send([notice(1)]);
   transport.send([message({ type: 'append', commit: 1, entries: [entry(2, 1)] })]);
-  transport.send([notice(2)]);
   await expect.poll(told).toEqual(['append 1 1']);
+  transport.send([notice(2)]);
+  await setTimeout(50);
+  expect(told()).toEqual(['append 1 1']);
   await clock.advance(1);
   transport.send([notice(3), message({ commit: 3 })]);
   await transport.hurry(Promise.resolve());

@@ -82,10 +82,9 @@ export class GrpcTransport implements Transport {
     for (const message of messages) {
       const notice = this.#notices.get(message.to);
       this.#notices.delete(message.to);
-      // To Raft it is as if it was lost.
-      if (notice !== undefined && message.type !== 'append') this.#enqueue(notice);
-      const canWait = message.type === 'append' && message.entries.length === 0 && this.#hurried === 0;
-      if (canWait && notice === undefined) this.#hold(message);
+      // Before entries it is left out, which to Raft is as if it was lost.
+      if (notice !== undefined && message.entries.length === 0) this.#enqueue(notice);
+      if (this.#canWait(message)) this.#hold(message);
       else this.#enqueue(message);
     }
   }
@@ -114,6 +113,12 @@ export class GrpcTransport implements Transport {
     this.#sendNotices();
     for (const stream of this.#streams.values()) stream.close();
     this.#queues.clear();
+  }
+
+  /** Not if a frame leaves anyway, nor if the peer is to be reported as unreachable. */
+  #canWait({ type, entries, to }: Message): boolean {
+    const isNotice = type === 'append' && entries.length === 0;
+    return isNotice && this.#hurried === 0 && !this.#queues.has(to) && this.connected(to);
   }
 
   #hold(notice: Message): void {
