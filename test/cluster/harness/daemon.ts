@@ -91,7 +91,10 @@ export class Daemon {
     await waitFor(
       async () => {
         if (!this.running) return 'ended';
-        return (await this.http('/readyz')).status === 200;
+        const { status, body } = await this.http('/readyz');
+        // As the cause, if time runs out.
+        if (status !== 200) throw new Error(`${this.name} says: ${body.trim()}`);
+        return true;
       },
       { what: `${this.name} to be ready`, timeoutMs },
     );
