@@ -20,7 +20,7 @@ test: ## All tests; closes with "N passed, N failed, N skipped"; PART=unit for q
 	@scripts/setup test
 	@scripts/run npm run --silent test
 
-soak: ## What chance finds, each for MINUTES=10: simulated clusters and rollouts, bad input, real members that are hurt, kills while writing
+soak: ## What chance finds, each for MINUTES=10: simulated clusters and rollouts, bad input, real members that are hurt, kills while writing; and the tests that make test leaves to it
 	@scripts/setup test
 	@scripts/run sh test/soak.sh "$(or $(MINUTES),10)"
 
